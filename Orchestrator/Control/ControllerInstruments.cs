@@ -4,12 +4,12 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control;
 
 /// <summary>Metrics of the leader's controllers.</summary>
-internal static class ControllerInstruments
+public static class ControllerInstruments
 {
-    public static readonly Histogram<double> Decisions = Instruments.Seconds(
+    public static readonly Histogram<double> Decisions = Instruments.DurationHistogram(
         "swarmnet_controller_decision_seconds", "Time that a controller of the leader takes to decide");
 
-    public static readonly Counter<long> Overtaken = Instruments.Count(
+    public static readonly Counter<long> Conflicts = Instruments.Count(
         "swarmnet_controller_overtaken_total", "Decisions that were repeated because of a concurrent change");
 
     private static readonly Counter<long> Restarts = Instruments.Count(

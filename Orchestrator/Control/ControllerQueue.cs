@@ -6,7 +6,7 @@ namespace Orchestrator.Control;
 /// The work queue of one controller. The caller supplies the time from a monotonic clock, and reports the outcome of
 /// each decision.
 /// </summary>
-internal sealed class ControllerQueue(IController controller, Func<double> chance)
+public sealed class ControllerQueue(IController controller, Func<double> random)
 {
     /// <summary>Caps each wait: timers are limited to a few weeks, and the wall clock may be changed.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
@@ -21,7 +21,7 @@ internal sealed class ControllerQueue(IController controller, Func<double> chanc
     /// <summary>When the next key is due without any state change; null if none is queued.</summary>
     public DateTimeOffset? NextDue => _queue.NextDue;
 
-    public void Follow(StateChange change, DateTimeOffset now)
+    public void OnChange(StateChange change, DateTimeOffset now)
     {
         var watched = controller.Watches.Filter(change);
         if (watched.Keys is not { IsEmpty: true } || change.Snapshot.Level != _before.Level)
@@ -50,16 +50,16 @@ internal sealed class ControllerQueue(IController controller, Func<double> chanc
     }
 
     /// <param name="decided">keys that were due</param>
-    /// <param name="refused">the keys whose decisions were not fully applied; they are retried</param>
+    /// <param name="rejected">the keys whose decisions were not fully applied; they are retried</param>
     /// <param name="now">monotonic time</param>
-    public void Settle(IReadOnlyList<string> decided, IReadOnlyList<string> refused, DateTimeOffset now)
+    public void Complete(IReadOnlyList<string> decided, IReadOnlyList<string> rejected, DateTimeOffset now)
     {
-        foreach (var key in decided.Except(refused, StringComparer.Ordinal))
+        foreach (var key in decided.Except(rejected, StringComparer.Ordinal))
             _rejections.Remove(key);
-        foreach (var key in refused)
+        foreach (var key in rejected)
         {
             var consecutive = _rejections[key] = _rejections.GetValueOrDefault(key) + 1;
-            _queue.Add(key, DueAt(Retry.Delay(consecutive, chance()), now));
+            _queue.Add(key, DueAt(Retry.Delay(consecutive, random()), now));
         }
     }
 

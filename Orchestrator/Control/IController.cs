@@ -55,7 +55,7 @@ public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateT
     }
 
     private static bool HaveSameSlot(Change previous, Change other) =>
-        previous.Value is ServiceTask first && other.Value is ServiceTask second && first.Place == second.Place;
+        previous.Value is ServiceTask first && other.Value is ServiceTask second && first.SlotKey == second.SlotKey;
 }
 
 /// <summary>A reconciler's result: related changes, and when to reconcile again without a state change.</summary>

@@ -10,7 +10,7 @@ internal static class RecordFormatter
         var errors = new List<string>();
         var constructor = record.InstanceConstructors.FirstOrDefault(found => found.Parameters.IsEmpty);
         if (constructor is not { DeclaredAccessibility: Accessibility.Public })
-            errors.Add(RefusedRecord.Of(record, "needs a public constructor without parameters"));
+            errors.Add(CompileError.Of(record, "needs a public constructor without parameters"));
         var members = RecordMember.Of(record, errors);
         var count = members.Count == 0 ? 0 : members[members.Count - 1].Slot + 1;
         var bySlot = members.ToDictionary(member => member.Slot);
@@ -31,7 +31,7 @@ internal static class RecordFormatter
 
             namespace {{record.ContainingNamespace.ToDisplayString()}};
 
-            internal readonly struct {{name.Substring(name.LastIndexOf('.') + 1)}} : IMessagePackFormatter<{{type}}>
+            {{TypeForm.DeclarationOf(record)}} : IMessagePackFormatter<{{type}}>
             {
                 public void Serialize(ref MessagePackWriter writer, {{type}} value, MessagePackSerializerOptions options)
                 {

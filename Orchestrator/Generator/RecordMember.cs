@@ -23,12 +23,12 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
             if (KeyOf(property) is not { } key)
             {
                 if (property.SetMethod is { DeclaredAccessibility: Accessibility.Public })
-                    errors.Add(RefusedRecord.Of(property, "can be set but has no [Key], so its value would be lost"));
+                    errors.Add(CompileError.Of(property, "can be set but has no [Key], so its value would be lost"));
                 continue;
             }
             var member = new RecordMember(property, key.Value as int? ?? -1);
             if (member.Problem(members) is { } reason)
-                errors.Add(RefusedRecord.Of(property, reason));
+                errors.Add(CompileError.Of(property, reason));
             else
                 members.Add(member.Slot, member);
         }

@@ -9,6 +9,13 @@ internal static class TypeForm
 
     public static string NameOf(ITypeSymbol type) => type.ToDisplayString(SymbolDisplayFormat.FullyQualifiedFormat);
 
+    /// <summary>A public record's formatter is public, because records in other assemblies call it.</summary>
+    public static string DeclarationOf(INamedTypeSymbol type)
+    {
+        var isPublic = type is { DeclaredAccessibility: Accessibility.Public, ContainingType: null };
+        return $"{(isPublic ? "public" : "internal")} readonly struct {FormatterNameOf(type).Split('.').Last()}";
+    }
+
     /// <summary>The struct that writes and reads the type; null when there is none.</summary>
     public static string? FormatterOf(ITypeSymbol type)
     {

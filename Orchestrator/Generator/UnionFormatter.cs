@@ -14,7 +14,7 @@ internal static class UnionFormatter
                 Type: (INamedTypeSymbol)attribute.ConstructorArguments[1].Value!))
             .ToArray();
         var errors = cases.Where(found => !found.Type.IsSealed || TypeForm.FormatterOf(found.Type) is null)
-            .Select(found => RefusedRecord.Of(found.Type, "must be a sealed record with [MessagePackObject], since it has a tag"));
+            .Select(found => CompileError.Of(found.Type, "must be a sealed record with [MessagePackObject], since it has a tag"));
         var type = TypeForm.NameOf(union);
         var name = TypeForm.FormatterNameOf(union);
         var writes = cases.Select(found => $"""
@@ -39,7 +39,7 @@ internal static class UnionFormatter
 
             namespace {{union.ContainingNamespace.ToDisplayString()}};
 
-            internal readonly struct {{name.Substring(name.LastIndexOf('.') + 1)}} : IMessagePackFormatter<{{type}}>
+            {{TypeForm.DeclarationOf(union)}} : IMessagePackFormatter<{{type}}>
             {
                 public void Serialize(ref MessagePackWriter writer, {{type}} value, MessagePackSerializerOptions options)
                 {

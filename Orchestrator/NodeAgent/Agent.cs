@@ -28,7 +28,7 @@ public sealed partial class Agent : IDisposable
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan SessionPoll = TimeSpan.FromMilliseconds(100);
 
-    private readonly ContainerDirectory _directory;
+    private readonly ContainerLister _directory;
     private readonly AgentContext _context;
     private readonly EngineMonitor _monitor;
     private readonly RuntimeCalls _calls;
@@ -40,8 +40,8 @@ public sealed partial class Agent : IDisposable
     private readonly SessionStatus _status = new();
     private readonly SessionLoop _sessions;
     private readonly CertificateRenewal _renewal;
-    private readonly TrustKeeper _trust;
-    private readonly EngineNetworkKeeper _engineNetworks;
+    private readonly TrustReconciler _trust;
+    private readonly EngineNetworkReconciler _engineNetworks;
     private readonly GuestLoops _guests;
     private readonly VolumeAgent _volumes;
     private readonly ImageAgent _images;
@@ -57,7 +57,7 @@ public sealed partial class Agent : IDisposable
         _context = context;
         _log = context.Loggers.For("Agents.Agent");
         var outbox = new StatusOutbox(context.Clock);
-        _directory = new ContainerDirectory(context.Runtime, context.Clock);
+        _directory = new ContainerLister(context.Runtime, context.Clock);
         RunnerTable? runners = null;
         var storage = new NodeStorage(context, () => runners!.Records());
         _monitor = new EngineMonitor(context, storage, new EngineEvents
@@ -73,7 +73,7 @@ public sealed partial class Agent : IDisposable
             CallFailed = CallFailed,
         })
         {
-            NoClone = _status.NoClone,
+            CloneCheck = _status.CloneCheck,
         };
         _calls.Seeds.Tasks = runners.Records;
         _volumes = new VolumeAgent(context, _monitor);
@@ -83,7 +83,7 @@ public sealed partial class Agent : IDisposable
         {
             Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.SetMemoryPressure,
         };
-        _images = new ImageAgent(context, storage, runners, _monitor.Suspect);
+        _images = new ImageAgent(context, storage, runners, _monitor.RequestRefresh);
         _imageGuard = new ImageGuard(
             context, storage, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
         storage.Images?.Changed = () =>
@@ -93,28 +93,28 @@ public sealed partial class Agent : IDisposable
         };
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
-        _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.Suspect };
-        _roster = new ManagerRoster(context.Options.Managers, context.Options.HeardManagers);
+        _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.RequestRefresh };
+        _roster = new ManagerRoster(context.Options.Managers, context.Options.BootstrapManagers);
         _file = new AgentStateFile(
             context, () => new AgentState { Tasks = runners.Records(), Session = _roster.Settings });
         var networks = new KnownNetworks();
-        _engineNetworks = new EngineNetworkKeeper(context, networks);
+        _engineNetworks = new EngineNetworkReconciler(context, networks);
         _guests = new GuestLoops(context, _roster, networks);
         networks.Changed = areNetworksChanged =>
         {
-            _engineNetworks.Look(isUrgent: areNetworksChanged);
-            _guests.Look();
+            _engineNetworks.RequestSync(isUrgent: areNetworksChanged);
+            _guests.OnNetworksChanged();
         };
         var lease = new ManagerLease(
             Path.Combine(context.Options.DataDirectory, ManagerLease.FileName), context.Uptime,
             context.Loggers.For("Agents.ManagerLease"));
-        _fence = new Fence(context, runners, lease) { Asks = () => _sessions!.Wake() };
+        _fence = new Fence(context, runners, lease) { RenewalsNeeded = () => _sessions!.Wake() };
         var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
         {
             Networks = networks, SettingsChanged = OnSettingsChanged, Lease = lease, Fence = _fence, Volumes = _volumes,
             Streams = _streams, Usage = _usage, Status = _status,
         };
-        _trust = new TrustKeeper(context, _roster, Renewed, () => _renewal!.Look());
+        _trust = new TrustReconciler(context, _roster, OnIdentityRenewed, () => _renewal!.Wake());
         _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
         _renewal = new CertificateRenewal(context, _roster, _trust);
         outbox.Ready = _sessions.Wake;
@@ -125,13 +125,13 @@ public sealed partial class Agent : IDisposable
     public NodeDescription Description => _monitor.Current;
 
     /// <inheritdoc cref="TaskMeter.ReadAsync"/>
-    public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => _meter.ReadAsync(ct);
+    public Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) => _meter.ReadAsync(ct);
 
     /// <summary><c>ip:port</c> of the known managers, the preferred one first.</summary>
     public ImmutableArray<string> Managers => _roster.Known;
 
     /// <summary>The desired role that the managers last sent; null if they never sent one.</summary>
-    public NodeRole? WantedRole => _roster.Settings.Role;
+    public NodeRole? DesiredRole => _roster.Settings.Role;
 
     public bool HasSession => _roster.HasSession;
 
@@ -141,7 +141,7 @@ public sealed partial class Agent : IDisposable
     /// <inheritdoc cref="ManagerRoster.Suggest"/>
     public void SuggestManager(string manager) => _roster.Suggest(manager);
 
-    /// <inheritdoc cref="TrustKeeper.TryCatchUpAsync"/>
+    /// <inheritdoc cref="TrustReconciler.TryCatchUpAsync"/>
     public Task<bool> TryCatchUpAsync(string manager, CancellationToken ct) =>
         _trust.TryCatchUpAsync(manager, LogLevel.Debug, ct);
 
@@ -149,16 +149,16 @@ public sealed partial class Agent : IDisposable
     public async Task RunAsync(CancellationToken ct)
     {
         var state = _file.Load();
-        _roster.Learn(state.Session);
+        _roster.Update(state.Session);
         var tasks = new ExclusiveTaskFiles(_context.Options.DataDirectory, _log).MarkFenced(state.Tasks);
-        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.AskAsync(FirstDescribeTimeout, ct));
+        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.RefreshAsync(FirstDescribeTimeout, ct));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Task[] loops =
         [
             _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
             .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
-            _trust.FollowAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
+            _trust.ReconcileAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.StoreIdentitiesAsync(stop.Token),
             _imageGuard.RunAsync(stop.Token),
@@ -175,15 +175,15 @@ public sealed partial class Agent : IDisposable
     /// <exception cref="RuntimeException">the runtime does not respond</exception>
     public async Task StopAllTasksAsync(CancellationToken ct)
     {
-        if (!_sessions.IsRemoved && _worker.LeaveRotation("its node is leaving the cluster"))
-            await Task.Delay(TaskStepper.RotationLimit, _context.Clock, ct);
+        if (!_sessions.IsRemoved && _worker.LeaveLoadBalancing("its node is leaving the cluster"))
+            await Task.Delay(TaskStepper.PropagationDelay, _context.Clock, ct);
         try
         {
-            await _sessions.HoldAsync(ct);
+            await _sessions.PauseAsync(ct);
         }
         catch (OperationCanceledException)
         {
-            LogSessionStays();
+            LogSessionNotClosed();
             throw;
         }
         await _worker.StopAllAsync(ct);
@@ -199,7 +199,7 @@ public sealed partial class Agent : IDisposable
         if (!await _context.IsHostStopping(_context.Clock, ct))
             return;
         LogHostShutdown();
-        _monitor.NoteHostShutdown();
+        _monitor.OnHostShutdown();
         await _context.Network.LeaveLoadBalancersAsync(ct);
         // An election, such as after another manager's shutdown, interrupts the session.
         var start = _context.Clock.GetTimestamp();
@@ -207,15 +207,15 @@ public sealed partial class Agent : IDisposable
             await Task.Delay(SessionPoll, _context.Clock, ct);
         if (!HasSession)
             return;
-        if (_worker.LeaveRotation(HostShutdown.Reason))
-            await Task.Delay(TaskStepper.RotationLimit, _context.Clock, ct);
-        await _worker.EndWithHostAsync(ct);
+        if (_worker.LeaveLoadBalancing(HostShutdown.Reason))
+            await Task.Delay(TaskStepper.PropagationDelay, _context.Clock, ct);
+        await _worker.StopForShutdownAsync(ct);
     }
 
     /// <summary>Cancels a leave: the node reconnects, and the managers send its assignments again.</summary>
     public void ResumeSessions()
     {
-        _worker.Stay();
+        _worker.RejoinLoadBalancing();
         _sessions.Resume();
     }
 
@@ -238,7 +238,7 @@ public sealed partial class Agent : IDisposable
             await failed;
     }
 
-    private void Renewed()
+    private void OnIdentityRenewed()
     {
         _sessions.Reconnect();
         _context.Options.IdentityChanged();
@@ -247,22 +247,22 @@ public sealed partial class Agent : IDisposable
     private void OnSettingsChanged()
     {
         _file.Changed();
-        _trust.Take(_roster.Settings.Trust);
+        _trust.SetDesired(_roster.Settings.Trust);
         _usage.SetPeriod(_roster.Settings.UsagePeriod);
-        _renewal.Look();
+        _renewal.Wake();
     }
 
     private void Recover()
     {
         _worker.Recover();
         _guests.EngineRecovered();
-        _engineNetworks.Look(isUrgent: true);
+        _engineNetworks.RequestSync(isUrgent: true);
     }
 
     private void TaskChanged()
     {
         _file.Changed();
-        _ports.Look();
+        _ports.Refresh();
     }
 
     private void OnNetworkChanged()
@@ -276,14 +276,14 @@ public sealed partial class Agent : IDisposable
         AgentInstruments.FailedCalls.Add(1);
         LogCallFailed(task.Value, call.GetType().Name, error.Message);
         if (error.Failure == RuntimeFailure.Unavailable)
-            _monitor.Suspect();
+            _monitor.RequestRefresh();
     }
 
     [LoggerMessage(Level = LogLevel.Information, Message = "the host is shutting down: stopping this node's tasks")]
     private partial void LogHostShutdown();
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "the session with the managers did not close in time")]
-    private partial void LogSessionStays();
+    private partial void LogSessionNotClosed();
 
     [LoggerMessage(Level = LogLevel.Information, Message = "task {Task}: {Call} failed: {Error}")]
     private partial void LogCallFailed(string task, string call, string error);

@@ -40,7 +40,7 @@ public sealed record AgentContext(
     public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
 
     /// <summary>Jitter for retries; not cryptographically secure.</summary>
-    public Chance Chance { get; init; } = new();
+    public Randomness Chance { get; init; } = new();
 
     /// <summary>The host's uptime. Unlike <see cref="Clock"/>, it advances while the host is suspended.</summary>
     public Func<HostUptime> Uptime { get; init; } = HostUptime.Read;

@@ -12,7 +12,7 @@ internal static class AgentInstruments
         "swarmnet_agent_failed_calls_total", "Runtime calls that were rejected or got no response");
 
     /// <summary>Uses the Docker engine's metric name and description.</summary>
-    private static readonly Histogram<double> Actions = Instruments.Seconds(
+    private static readonly Histogram<double> Actions = Instruments.DurationHistogram(
         "engine_daemon_container_actions_seconds",
         "The number of seconds it takes to process each container action");
 

@@ -27,7 +27,7 @@ public sealed record AgentOptions
     /// <summary>In addition to those that the runtime reports.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
-    /// <summary>See <see cref="Core.Options.NodeAllowances"/>.</summary>
+    /// <summary>See <see cref="Core.Options.HostAccessSetting"/>.</summary>
     public AgentAbilities AllowedHostAccess { get; init; }
 
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
@@ -51,7 +51,7 @@ public sealed record AgentOptions
     public string? LocalManager { get; init; }
 
     /// <summary><c>ip:port</c> of bootstrap managers, tried until a session has provided a list.</summary>
-    public ImmutableArray<string> HeardManagers { get; init; } = [];
+    public ImmutableArray<string> BootstrapManagers { get; init; } = [];
 
     /// <summary>
     /// The socket on which the network helper requests addresses for standalone containers; empty disables that.

@@ -9,17 +9,17 @@ internal static class Timed
     /// <exception cref="RuntimeException">the call failed, or took too long</exception>
     /// <exception cref="OperationCanceledException">only when <paramref name="ct"/> was cancelled</exception>
     public static async Task<T> RunAsync<T>(
-        Func<CancellationToken, Task<T>> call, TimeSpan limit, TimeProvider clock, CancellationToken ct)
+        Func<CancellationToken, Task<T>> call, TimeSpan timeout, TimeProvider clock, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(LongWait.Capped(limit), clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var timer = new CancellationTokenSource(LongDelay.Capped(timeout), clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
-            return await call(either.Token).WaitAsync(either.Token);
+            return await call(linked.Token).WaitAsync(linked.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
-            var seconds = limit.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);
+            var seconds = timeout.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);
             throw new RuntimeException(
                 RuntimeFailure.Unavailable, $"the runtime did not respond within {seconds} s", e);
         }

@@ -26,10 +26,10 @@ internal sealed class ClientSession(UInt128 client)
             _sequences.Enqueue(sequence, sequence);
         _results[sequence] = result;
         while (_results.Count > limit)
-            Forget(_sequences.Peek() + 1);
+            DropBelow(_sequences.Peek() + 1);
     }
 
-    public void Forget(ulong below)
+    public void DropBelow(ulong below)
     {
         Floor = Math.Max(Floor, below);
         while (_results.Count > 0 && _sequences.Peek() < Floor)

@@ -11,11 +11,11 @@ namespace Orchestrator.Raft;
 /// which distinguishes a new client from an evicted one.
 /// </remarks>
 internal sealed class ClientSessions(
-    int maxClients = ClientSessions.MaxClients, int maxResults = ClientSessions.MaxResults)
+    int maxClients = ClientSessions.MaxClients, int maxResults = ClientSessions.MaxResultsPerClient)
 {
     public const int MaxClients = 1024;
 
-    public const int MaxResults = 8192;
+    public const int MaxResultsPerClient = 8192;
 
     private readonly Dictionary<UInt128, LinkedListNode<ClientSession>> _byClient = [];
 
@@ -27,24 +27,24 @@ internal sealed class ClientSessions(
 
     /// <summary>Decides whether to apply the command, or returns the result of an earlier copy.</summary>
     /// <param name="index">the command's log index</param>
-    public SessionVerdict Begin(in CommandEnvelope envelope, ulong index)
+    public DedupResult Begin(in CommandEnvelope envelope, ulong index)
     {
         if (!_byClient.TryGetValue(envelope.Client, out var known))
         {
-            if (envelope.IsRetry && envelope.Born < _forgottenThrough)
-                return SessionVerdict.Forgotten;
-            Admit(envelope.Client, index).Forget(envelope.LowestOutstanding);
-            return SessionVerdict.New;
+            if (envelope.IsRetry && envelope.StartIndex < _forgottenThrough)
+                return DedupResult.Forgotten;
+            AddSession(envelope.Client, index).DropBelow(envelope.LowestOutstanding);
+            return DedupResult.New;
         }
         var session = known.Value;
         Touch(known, index);
-        session.Forget(envelope.LowestOutstanding);
+        session.DropBelow(envelope.LowestOutstanding);
         if (session.TryGet(envelope.Sequence, out var result))
-            return new SessionVerdict(SessionAnswer.Repeated, result);
-        return envelope.Sequence < session.Floor ? SessionVerdict.Forgotten : SessionVerdict.New;
+            return new DedupResult(DedupKind.Repeated, result);
+        return envelope.Sequence < session.Floor ? DedupResult.Forgotten : DedupResult.New;
     }
 
-    /// <summary>Stores the result of a command that was <see cref="SessionAnswer.New"/>.</summary>
+    /// <summary>Stores the result of a command that was <see cref="DedupKind.New"/>.</summary>
     public void End(in CommandEnvelope envelope, Applied result) =>
         _byClient[envelope.Client].Value.Add(envelope.Sequence, result, maxResults);
 
@@ -61,10 +61,10 @@ internal sealed class ClientSessions(
         _byUse.Clear();
         _forgottenThrough = image.ForgottenThrough;
         foreach (var client in image.Clients)
-            client.Fill(Admit(client.Id, client.LastUsed));
+            client.Fill(AddSession(client.Id, client.LastUsed));
     }
 
-    private ClientSession Admit(UInt128 client, ulong index)
+    private ClientSession AddSession(UInt128 client, ulong index)
     {
         if (_byClient.Count == maxClients)
             EvictOldest();
@@ -89,15 +89,15 @@ internal sealed class ClientSessions(
     }
 }
 
-/// <param name="Result">the first copy's result, for <see cref="SessionAnswer.Repeated"/></param>
-internal readonly record struct SessionVerdict(SessionAnswer Answer, Applied Result = default)
+/// <param name="Result">the first copy's result, for <see cref="DedupKind.Repeated"/></param>
+internal readonly record struct DedupResult(DedupKind Kind, Applied Result = default)
 {
-    public static SessionVerdict New { get; } = new(SessionAnswer.New);
+    public static DedupResult New { get; } = new(DedupKind.New);
 
-    public static SessionVerdict Forgotten { get; } = new(SessionAnswer.Forgotten);
+    public static DedupResult Forgotten { get; } = new(DedupKind.Forgotten);
 }
 
-internal enum SessionAnswer
+internal enum DedupKind
 {
     /// <summary>To be applied.</summary>
     New,

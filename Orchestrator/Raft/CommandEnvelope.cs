@@ -24,7 +24,7 @@ internal readonly record struct CommandEnvelope
     public required UInt128 Client { get; init; }
 
     /// <summary>The client's start index: its first command comes after this log index.</summary>
-    public ulong Born { get; init; }
+    public ulong StartIndex { get; init; }
 
     /// <summary>1 for the client's first command; the same for all copies of one.</summary>
     public required ulong Sequence { get; init; }
@@ -49,7 +49,7 @@ internal readonly record struct CommandEnvelope
         bytes[1] = Version;
         bytes[2] = IsRetry ? RetryFlag : (byte)0;
         BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(3), Client);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(19), Born);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(19), StartIndex);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(27), Sequence);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(35), LowestOutstanding);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(43), FenceTerm);
@@ -70,7 +70,7 @@ internal readonly record struct CommandEnvelope
         {
             IsRetry = (bytes[2] & RetryFlag) != 0,
             Client = BinaryPrimitives.ReadUInt128LittleEndian(bytes[3..]),
-            Born = BinaryPrimitives.ReadUInt64LittleEndian(bytes[19..]),
+            StartIndex = BinaryPrimitives.ReadUInt64LittleEndian(bytes[19..]),
             Sequence = BinaryPrimitives.ReadUInt64LittleEndian(bytes[27..]),
             LowestOutstanding = BinaryPrimitives.ReadUInt64LittleEndian(bytes[35..]),
             FenceTerm = BinaryPrimitives.ReadUInt64LittleEndian(bytes[43..]),

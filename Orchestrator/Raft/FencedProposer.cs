@@ -6,7 +6,7 @@ namespace Orchestrator.Raft;
 /// Proposes as the leader of one term, so that a former leader's decisions have no effect. A command that reaches the
 /// log in another term is rejected on apply, as <see cref="RefusalKind.Stale"/> with the subject <c>leadership</c>.
 /// </summary>
-internal sealed class FencedProposer(RaftNode node, Leadership leadership) : IProposer
+public sealed class FencedProposer(RaftNode node, Leadership leadership) : IProposer
 {
     /// <summary>The subject of a rejection caused by a term change.</summary>
     public const string Subject = "leadership";

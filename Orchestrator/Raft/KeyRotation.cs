@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft;
 
 /// <summary>Periodically rotates the Raft log's encryption key. Each manager has its own key.</summary>
-internal sealed partial class KeyRotation(RaftNode node, ILogger logger)
+public sealed partial class KeyRotation(RaftNode node, ILogger logger)
 {
     public static readonly TimeSpan Lifetime = TimeSpan.FromDays(90);
 

@@ -4,7 +4,7 @@ namespace Orchestrator.Raft;
 /// One period of this member's leadership, within which all leader decisions are made. It begins once all earlier
 /// commits are applied locally, and ends before any entry of a later term is applied.
 /// </summary>
-internal sealed class Leadership : IDisposable
+public sealed class Leadership : IDisposable
 {
     private readonly CancellationTokenSource _lost = new();
 

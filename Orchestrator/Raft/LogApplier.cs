@@ -20,7 +20,7 @@ internal sealed class LogApplier(
     public long Apply(Ready ready)
     {
         if (ready.WantsSnapshot)
-            _snapshots.Want();
+            _snapshots.Request();
         if (ready.Committed.IsEmpty)
             return 0;
         context.State.InBatch(() =>
@@ -38,9 +38,9 @@ internal sealed class LogApplier(
     /// <summary>Restores the state from a leader's snapshot that has replaced the log.</summary>
     public void Install(InstalledSnapshot snapshot)
     {
-        snapshot.PutInPlace();
+        snapshot.Restore();
         _applied = snapshot.Applied;
-        context.Applied(Index);
+        context.SetApplied(Index);
         _snapshots.Restart();
         changes.Complete(_applied.Position);
         proposals.ParkAll(); // commands inside the snapshot are never applied here, so they are proposed again
@@ -52,7 +52,7 @@ internal sealed class LogApplier(
         _applied = entry.Kind == EntryKind.Membership
             ? new AppliedState(entry.Position, MembershipCodec.Decode(entry.Payload.Span))
             : _applied with { Position = entry.Position };
-        context.Applied(Index);
+        context.SetApplied(Index);
         _snapshots.Count(entry);
         leadership.Begin(entry, context.Core);
         changes.Complete(entry.Position);

@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>One member's view of its Raft group. Indexes and progress are at most a few ticks old.</summary>
-internal sealed record MemberStatus
+public sealed record MemberStatus
 {
     public required MemberId Self { get; init; }
 
@@ -56,7 +56,7 @@ internal sealed record MemberStatus
 /// <param name="Match">the peer's last durable index; 0 unless this member is the leader</param>
 /// <param name="IsReachable">connected; on the leader, the peer also responded within the election timeout</param>
 /// <param name="Problem">why the peer is unreachable; otherwise empty</param>
-internal sealed record PeerStatus(Member Member, ulong Match, bool IsReachable, string Problem)
+public sealed record PeerStatus(Member Member, ulong Match, bool IsReachable, string Problem)
 {
     /// <inheritdoc cref="Transport.PeerLink.Format"/>
     public int Format { get; init; }

@@ -6,7 +6,7 @@ namespace Orchestrator.Raft;
 /// Changes the Raft membership, one member at a time. Leader only. Each call completes when the change is committed
 /// and applied locally.
 /// </summary>
-internal sealed class MembershipChanges(RaftNode node)
+public sealed class MembershipChanges(RaftNode node)
 {
     /// <summary>Adds a member that receives the log but does not vote.</summary>
     /// <exception cref="MembershipException">the change failed, or its outcome is unknown</exception>
@@ -14,7 +14,7 @@ internal sealed class MembershipChanges(RaftNode node)
         node.ChangeAsync(core =>
         {
             if (core.Membership.Find(member.Id) is not null || core.Membership.HasRemoved(member.Id))
-                throw Refused(core, ProposeResult.NotAllowed);
+                throw ErrorFor(core, ProposeResult.NotAllowed);
             return Submit(core, core.Membership.Add(member.Id, member.Node, member.Address));
         }, ct);
 
@@ -25,7 +25,7 @@ internal sealed class MembershipChanges(RaftNode node)
         var learner = RequireMember(core, id);
         var match = core.Progress.FirstOrDefault(peer => peer.Id == id).Match;
         var behind = core.LastPosition.Index - Math.Min(match, core.LastPosition.Index);
-        return Submit(core, core.Membership.Promote(id), why => why == ProposeResult.NotAllowed && !learner.Votes
+        return Submit(core, core.Membership.Promote(id), result => result == ProposeResult.NotAllowed && !learner.Votes
             ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
                 + "behind and would delay the other managers: check that it is reachable, and wait until it "
                 + "has caught up")
@@ -64,14 +64,14 @@ internal sealed class MembershipChanges(RaftNode node)
         var before = node.Status;
         await node.CallAsync(core =>
         {
-            if (core.TransferLeadership(to) is var answer and not ProposeResult.Accepted)
-                throw Refused(core, answer);
+            if (core.TransferLeadership(to) is var result and not ProposeResult.Accepted)
+                throw ErrorFor(core, result);
         }, ct);
-        using var limit = new CancellationTokenSource(node.TransferLimit, node.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var timeout = new CancellationTokenSource(node.TransferTimeout, node.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            await foreach (var status in node.WatchAsync(either.Token))
+            await foreach (var status in node.WatchAsync(linked.Token))
                 if (status.Term > before.Term && !status.Leader.IsNone && status.Leader != before.Self)
                     return;
         }
@@ -90,13 +90,13 @@ internal sealed class MembershipChanges(RaftNode node)
     private static LogPosition Submit(
         RaftCore core, Membership next, Func<ProposeResult, MembershipException?>? specificError = null)
     {
-        var answer = core.ChangeMembership(next);
-        return answer == ProposeResult.Accepted
+        var result = core.ChangeMembership(next);
+        return result == ProposeResult.Accepted
             ? core.LastPosition
-            : throw specificError?.Invoke(answer) ?? Refused(core, answer);
+            : throw specificError?.Invoke(result) ?? ErrorFor(core, result);
     }
 
-    private static MembershipException Refused(RaftCore core, ProposeResult why) => why switch
+    private static MembershipException ErrorFor(RaftCore core, ProposeResult result) => result switch
     {
         ProposeResult.NoLeader => new MembershipException(MembershipFailure.NotLeader,
             "this manager is not the leader: send the request to the leader" + LeaderText(core)),

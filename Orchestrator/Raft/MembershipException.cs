@@ -1,12 +1,12 @@
 namespace Orchestrator.Raft;
 
 /// <summary>A membership change failed, or its outcome is unknown. The message includes a remedy.</summary>
-internal sealed class MembershipException(MembershipFailure failure, string message) : Exception(message)
+public sealed class MembershipException(MembershipFailure failure, string message) : Exception(message)
 {
     public MembershipFailure Failure { get; } = failure;
 }
 
-internal enum MembershipFailure
+public enum MembershipFailure
 {
     NotLeader,
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Raft;
 /// Creates the directory of a new single-member group from existing data, for a <see cref="RaftNode"/> to open. The
 /// incarnation and member ID are new, so members of the old group cannot be mistaken for members of this one.
 /// </summary>
-internal static class NewGroup
+public static class NewGroup
 {
     /// <summary>
     /// Uses a member's whole log, including entries not known to be committed, since clients may have seen them
@@ -19,7 +19,7 @@ internal static class NewGroup
     /// <param name="command">builds a final command after all entries are applied. It takes effect together with the
     /// new group; if it throws, nothing is changed</param>
     /// <exception cref="LogException">the directory is unusable, or an entry cannot be applied</exception>
-    public static void OfMember(
+    public static void FromMember(
         RaftNodeOptions options, RaftContext context, Func<ReadOnlyMemory<byte>> command)
     {
         var storageOptions = NodeOpener.StorageOptions(options, context);
@@ -28,18 +28,18 @@ internal static class NewGroup
         var state = StoredState.Replay(opened, context);
         var applied = context.Machine.Apply(storage.LastIndex + 1, command());
         Invariant.Require(applied.Accepted, "the last command was made for this very state");
-        storage.ForceNewGroup(NodeOpener.Founder(options, context), state.CaptureSnapshot());
+        storage.ForceNewGroup(NodeOpener.BootstrapMember(options, context), state.CaptureSnapshot());
     }
 
     /// <summary>Uses a serialized state machine snapshot.</summary>
     /// <param name="options">its directory is empty or does not exist</param>
     /// <param name="index">the index of the last command in the state; the log continues after it</param>
     /// <exception cref="LogException">the disk fails, or the directory is not empty</exception>
-    public static void OfState(
+    public static void FromState(
         RaftNodeOptions options, RaftContext context, ulong index, ReadOnlyMemory<byte> state)
     {
         var storageOptions = NodeOpener.StorageOptions(options, context);
-        var snapshot = new StoredSnapshot(new LogPosition(index, 1), storageOptions.IfNew.First, state);
+        var snapshot = new StoredSnapshot(new LogPosition(index, 1), storageOptions.IfNew.Initial, state);
         RaftStorage.Create(storageOptions, snapshot, context.Disk, context.Ids.Fill);
     }
 }

@@ -20,10 +20,10 @@ internal sealed partial class NodeDisk(
     private readonly DiskQueue _log = new();
     private readonly DiskQueue _snapshots = new();
     private readonly DiskQueue _chunks = new();
-    private readonly ConcurrentQueue<Ended> _ended = new();
+    private readonly ConcurrentQueue<Completion> _completions = new();
     private readonly Queue<Action> _waitingChunks = [];
     private readonly List<Task> _inFlight = [];
-    private bool _readsChunk;
+    private bool _isReadingChunk;
 
     /// <summary>Files encrypted with an old key remain. Further snapshots remove them.</summary>
     public bool HasOldKeys => storage.HasOldKeys;
@@ -47,9 +47,9 @@ internal sealed partial class NodeDisk(
         IsWriting = true;
         Run(_log, () =>
         {
-            var begin = Stopwatch.GetTimestamp();
+            var start = Stopwatch.GetTimestamp();
             installed = storage.Save(flush) is { } snapshot ? Read(snapshot) : null;
-            RaftInstruments.Flushes.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
+            RaftInstruments.Flushes.Record(Stopwatch.GetElapsedTime(start).TotalSeconds);
         }, () =>
         {
             IsWriting = false;
@@ -64,11 +64,11 @@ internal sealed partial class NodeDisk(
         var bytes = 0L;
         Run(_snapshots, () =>
         {
-            var begin = Stopwatch.GetTimestamp();
+            var start = Stopwatch.GetTimestamp();
             var content = SnapshotContent.Of(applied.Position, applied.Membership, write);
             bytes = content.Length;
             storage.WriteSnapshot(applied.Position, content);
-            RaftInstruments.Snapshots.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
+            RaftInstruments.Snapshots.Record(Stopwatch.GetElapsedTime(start).TotalSeconds);
         }, () => onDone(bytes));
     }
 
@@ -87,14 +87,14 @@ internal sealed partial class NodeDisk(
     public void RemoveThrough(ulong index, Action onDone) => Run(_log, () => storage.RemoveThrough(index), onDone);
 
     /// <param name="onDone">called with the chunk; null if the snapshot cannot be read</param>
-    public void ReadChunk(SnapshotRead read, Action<SnapshotPiece?> onDone)
+    public void ReadChunk(SnapshotRead read, Action<ChunkData?> onDone)
     {
         _waitingChunks.Enqueue(() =>
         {
-            SnapshotPiece? chunk = null;
+            ChunkData? chunk = null;
             Run(_chunks, () => chunk = TryRead(read), () =>
             {
-                _readsChunk = false;
+                _isReadingChunk = false;
                 onDone(chunk);
                 ReadNextChunk();
             });
@@ -103,14 +103,14 @@ internal sealed partial class NodeDisk(
     }
 
     /// <exception cref="LogException">work failed: end the process</exception>
-    public void Finish()
+    public void RunCallbacks()
     {
-        while (_ended.TryDequeue(out var ended))
+        while (_completions.TryDequeue(out var completion))
         {
             _inFlight.RemoveAll(task => task.IsCompleted);
-            if (ended.Work.Exception?.InnerException is { } failure)
+            if (completion.Work.Exception?.InnerException is { } failure)
                 ExceptionDispatchInfo.Throw(failure);
-            ended.Then();
+            completion.Callback();
         }
     }
 
@@ -126,7 +126,7 @@ internal sealed partial class NodeDisk(
         new AppliedState(snapshot.Position, snapshot.Membership), read(snapshot.Position.Index, snapshot.State));
 
     /// <summary>An unreadable snapshot is not fatal: at worst it causes a leadership transfer.</summary>
-    private SnapshotPiece? TryRead(SnapshotRead read)
+    private ChunkData? TryRead(SnapshotRead read)
     {
         try
         {
@@ -141,9 +141,9 @@ internal sealed partial class NodeDisk(
 
     private void ReadNextChunk()
     {
-        if (_readsChunk || !_waitingChunks.TryDequeue(out var next))
+        if (_isReadingChunk || !_waitingChunks.TryDequeue(out var next))
             return;
-        _readsChunk = true;
+        _isReadingChunk = true;
         next();
     }
 
@@ -154,7 +154,7 @@ internal sealed partial class NodeDisk(
         _inFlight.Add(queue.RunAsync(() =>
         {
             work.RunSynchronously(TaskScheduler.Default);
-            _ended.Enqueue(new Ended(work, onDone));
+            _completions.Enqueue(new Completion(work, onDone));
             wake();
         }));
     }
@@ -162,9 +162,9 @@ internal sealed partial class NodeDisk(
     [LoggerMessage(LogLevel.Error, "cannot read the snapshot that another manager is waiting for")]
     private partial void LogUnreadable(Exception e);
 
-    private readonly record struct Ended(Task Work, Action Then);
+    private readonly record struct Completion(Task Work, Action Callback);
 }
 
 /// <summary>A snapshot from the leader that has replaced the log.</summary>
-/// <param name="PutInPlace">replaces the state with the snapshot immediately</param>
-internal sealed record InstalledSnapshot(AppliedState Applied, Action PutInPlace);
+/// <param name="Restore">replaces the state with the snapshot immediately</param>
+internal sealed record InstalledSnapshot(AppliedState Applied, Action Restore);

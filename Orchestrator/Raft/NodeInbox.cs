@@ -7,7 +7,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>The bounded input queues of the node's loop: proposals, requests and peer messages.</summary>
-internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
+public sealed class NodeInbox(RaftNodeOptions options, Action wake)
 {
     /// <summary>The sender of a larger message waits until the loop has taken it.</summary>
     private const int SmallMessage = 64 * 1024;
@@ -32,16 +32,16 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
     }
 
     /// <exception cref="ProposalException">too large, overloaded, no leader, or the node is stopping</exception>
-    public async Task<Applied> ProposeAsync(Proposal proposal, CancellationToken ct)
+    internal async Task<Applied> ProposeAsync(Proposal proposal, CancellationToken ct)
     {
         RequireSize(proposal.Command.Length, options.MaxProposalBytes);
-        var begin = Stopwatch.GetTimestamp();
+        var start = Stopwatch.GetTimestamp();
         RaftInstruments.Waiting.Add(1);
         try
         {
             await AddAsync(_proposals, proposal, ct);
             var applied = await proposal.Outcome.WaitAsync(ct);
-            RaftInstruments.Transactions.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
+            RaftInstruments.Transactions.Record(Stopwatch.GetElapsedTime(start).TotalSeconds);
             return applied;
         }
         finally
@@ -51,14 +51,14 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
     }
 
     /// <exception cref="ProposalException">overloaded, no leader, or the node is stopping</exception>
-    public async Task AskAsync(NodeRequest request, CancellationToken ct)
+    internal async Task RequestAsync(NodeRequest request, CancellationToken ct)
     {
         await AddAsync(_requests, request, ct);
         await request.Outcome.WaitAsync(ct);
     }
 
     /// <summary>Completes when the message is queued. A stopped node drops it.</summary>
-    public async ValueTask ReceiveAsync(Message message, int bytes, CancellationToken ct)
+    internal async ValueTask ReceiveAsync(Message message, int bytes, CancellationToken ct)
     {
         // Continue asynchronously, so that the network read does not run on the loop.
         var taken = bytes > SmallMessage
@@ -69,7 +69,7 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
         await taken.Task.WaitAsync(ct);
     }
 
-    public void Lose(MemberId member)
+    public void OnPeerLost(MemberId member)
     {
         if (_lost.Writer.TryWrite(member))
             wake();
@@ -77,7 +77,7 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
 
     public bool TryTake(out MemberId lost) => _lost.Reader.TryRead(out lost);
 
-    public bool TryTake(out Message message)
+    internal bool TryTake(out Message message)
     {
         var found = _messages.Reader.TryRead(out var inbound);
         message = inbound.Message;
@@ -85,10 +85,10 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
         return found;
     }
 
-    public bool TryTake([MaybeNullWhen(false)] out Proposal proposal) =>
+    internal bool TryTake([MaybeNullWhen(false)] out Proposal proposal) =>
         _proposals.Reader.TryRead(out proposal);
 
-    public bool TryTake([MaybeNullWhen(false)] out NodeRequest request) =>
+    internal bool TryTake([MaybeNullWhen(false)] out NodeRequest request) =>
         _requests.Reader.TryRead(out request);
 
     /// <exception cref="ProposalException">the node is stopping</exception>

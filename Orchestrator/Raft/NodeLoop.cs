@@ -24,8 +24,8 @@ internal sealed class NodeLoop
     private readonly OutstandingReads _reads;
     private readonly OutstandingChanges _changes;
     private readonly LogApplier _applier;
-    private readonly LeaderSearch _search;
-    private readonly StatusView _view;
+    private readonly LeaderlessTimer _leaderless;
+    private readonly StatusView _status;
     private readonly Predicate<MemberId> _isHostUp;
     private (Membership? Now, Membership? Before) _peersFrom;
     private LeaderInTerm _leader;
@@ -40,8 +40,8 @@ internal sealed class NodeLoop
         _reads = new OutstandingReads(_options, (ulong)context.Ids.NextNumber());
         _changes = new OutstandingChanges(_options);
         _applier = new LogApplier(context, _leadership, _proposals, _changes);
-        _search = new LeaderSearch(context);
-        _view = new StatusView(context);
+        _leaderless = new LeaderlessTimer(context);
+        _status = new StatusView(context);
         _isHostUp = context.Transport.IsHostUp;
     }
 
@@ -78,9 +78,9 @@ internal sealed class NodeLoop
     private void RunIteration(TickClock clock)
     {
         Tick(clock.Take(_options.ElectionTicks));
-        _disk.Finish();
+        _disk.RunCallbacks();
         TakeMessages();
-        NoteLeader(); // first, so that new requests go to the current leader
+        CheckLeader(); // first, so that new requests go to the current leader
         TakeRequests();
         TakeProposals();
         if (ProcessReady())
@@ -89,7 +89,7 @@ internal sealed class NodeLoop
         // A single manager sends no heartbeats, and wakeups are most of its CPU time when idle.
         var isOnlyMember = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
         clock.WakeEvery(isOnlyMember ? _options.Election / 2 : _options.Tick);
-        _view.Show(_applier.Index, _leadership.Current);
+        _status.Publish(_applier.Index, _leadership.Current);
         _reads.Complete(_applier.Index); // last, so that readers also see the membership at that index
     }
 
@@ -106,7 +106,7 @@ internal sealed class NodeLoop
                 + $"write within {_options.StopGrace.TotalSeconds:0.#} s. The manager stops without waiting "
                 + "for the write.", e);
         }
-        _disk.Finish();
+        _disk.RunCallbacks();
         while (ProcessReady()) { } // the apply limit is unnecessary during shutdown
         _reads.Complete(_applier.Index);
     }
@@ -117,20 +117,20 @@ internal sealed class NodeLoop
         for (var i = 0; i < ticks; i++)
             _core.Tick(_isHostUp);
         ElectIfOnlyVoter();
-        _search.Look(_now);
+        _leaderless.Check(_now);
         if (ticks == 0)
             return;
-        _view.Tick();
+        _status.Tick();
         _proposals.Tick(_now, _core.Role == RaftRole.Leader);
         _reads.Tick(_now);
         _changes.Tick(_now);
-        if (_search.TimeoutReason(_now) is { } why)
+        if (_leaderless.TimeoutReason(_now) is { } reason)
         {
-            _proposals.FailAll(ProposalFailure.NoLeader, why);
-            _reads.FailAll(ProposalFailure.NoLeader, why);
+            _proposals.FailAll(ProposalFailure.NoLeader, reason);
+            _reads.FailAll(ProposalFailure.NoLeader, reason);
         }
         _proposals.SendParked(_core, _now);
-        _reads.Ask(_core, _now);
+        _reads.Request(_core, _now);
     }
 
     /// <summary>A single voter skips the election timeout.</summary>
@@ -138,7 +138,7 @@ internal sealed class NodeLoop
     {
         if (_core.Membership.Voters() != 1 || !_core.Membership.IsVoter(_context.Self))
             return;
-        for (var i = 0; i <= _options.LongestElectionTicks && _core.Role == RaftRole.Follower; i++)
+        for (var i = 0; i <= _options.MaxElectionTicks && _core.Role == RaftRole.Follower; i++)
             _core.Tick();
     }
 
@@ -160,15 +160,15 @@ internal sealed class NodeLoop
         while (_context.Inbox.TryTake(out NodeRequest? request))
         {
             if (request is NodeRequest.Change change)
-                _changes.Take(change, _core, _now);
+                _changes.Add(change, _core, _now);
             else if (request is NodeRequest.Call call)
                 call.Run(_core);
-            else if (request is NodeRequest.Read read && _search.FailFastReason(_now) is { } why)
-                read.Fail(new ProposalException(ProposalFailure.NoLeader, why));
+            else if (request is NodeRequest.Read read && _leaderless.FailFastReason(_now) is { } reason)
+                read.Fail(new ProposalException(ProposalFailure.NoLeader, reason));
             else if (request is NodeRequest.Read accepted)
-                _reads.Take(accepted, _now);
+                _reads.Add(accepted, _now);
         }
-        _reads.Ask(_core, _now);
+        _reads.Request(_core, _now);
     }
 
     private void TakeProposals()
@@ -177,14 +177,14 @@ internal sealed class NodeLoop
         // disk stall they are replicated, which shows whether the followers' disks are faster.
         if (_isFlushing && !_core.DiskIsStalled && _core.Role == RaftRole.Leader && _core.Membership.Voters() > 1)
             return;
-        while (_proposals.HasRoom && _context.Inbox.TryTake(out Proposal? proposal))
+        while (_proposals.HasCapacity && _context.Inbox.TryTake(out Proposal? proposal))
         {
-            if (proposal.IsWithdrawn)
+            if (proposal.IsCancelled)
                 continue;
-            if (_search.FailFastReason(_now) is { } why)
-                proposal.Fail(new ProposalException(ProposalFailure.NoLeader, why));
+            if (_leaderless.FailFastReason(_now) is { } reason)
+                proposal.Fail(new ProposalException(ProposalFailure.NoLeader, reason));
             else
-                _proposals.Take(proposal, _core, _now);
+                _proposals.Add(proposal, _core, _now);
         }
     }
 
@@ -194,7 +194,7 @@ internal sealed class NodeLoop
         for (var applied = 0L; applied < AppliedBytesPerIteration;)
         {
             var ready = _core.TakeReady();
-            NoteLeader();
+            CheckLeader();
             UpdatePeers();
             if (ready.IsEmpty)
                 return false;
@@ -206,10 +206,10 @@ internal sealed class NodeLoop
                 _disk.Save(flush, installed => Flushed(flush, installed));
             }
             foreach (var refused in ready.Refused)
-                _proposals.Refuse(refused.Ticket, refused.Why);
+                _proposals.Reject(refused.Ticket, refused.Reason);
             applied += _applier.Apply(ready);
             foreach (var result in ready.Reads)
-                _reads.Answer(result);
+                _reads.OnReadIndex(result);
             foreach (var read in ready.SnapshotReads)
                 _disk.ReadChunk(read, chunk => SendChunk(read, chunk));
         }
@@ -217,7 +217,7 @@ internal sealed class NodeLoop
     }
 
     /// <summary>Ends a lost leadership, and resends pending requests to a new leader.</summary>
-    private void NoteLeader()
+    private void CheckLeader()
     {
         _leadership.Check(_core);
         var leader = new LeaderInTerm(_core.Leader, _core.Term);
@@ -226,7 +226,7 @@ internal sealed class NodeLoop
         _leader = leader;
         _proposals.ParkAll();
         _proposals.SendParked(_core, _now);
-        _reads.Ask(_core, _now);
+        _reads.Request(_core, _now);
     }
 
     /// <summary>A removed member stays connected until its removal commits, which may need its vote.</summary>
@@ -234,7 +234,7 @@ internal sealed class NodeLoop
     {
         var (now, before) = (_core.Membership, _core.PreviousMembership);
         if (!ReferenceEquals(_peersFrom.Now, now) || !ReferenceEquals(_peersFrom.Before, before))
-            _context.Transport.Follow(now.With(before));
+            _context.Transport.SetPeers(now.Union(before));
         _peersFrom = (now, before);
     }
 
@@ -246,7 +246,7 @@ internal sealed class NodeLoop
         _core.Flushed(flush);
     }
 
-    private void SendChunk(SnapshotRead read, SnapshotPiece? chunk)
+    private void SendChunk(SnapshotRead read, ChunkData? chunk)
     {
         if (chunk is null)
             _core.SnapshotUnreadable(read);

@@ -22,7 +22,7 @@ internal static class NodeOpener
         }
     }
 
-    public static NewMember Founder(RaftNodeOptions options, RaftContext context)
+    public static NewMember BootstrapMember(RaftNodeOptions options, RaftContext context)
     {
         var id = new MemberId((ulong)context.Ids.NextNumber() | 1); // never 0, which means none
         return new NewMember(id, new Membership
@@ -36,7 +36,7 @@ internal static class NodeOpener
     {
         Directory = options.Directory,
         Node = options.Node,
-        IfNew = context.IfNew ?? Founder(options, context),
+        IfNew = context.IfNew ?? BootstrapMember(options, context),
         Seal = context.Seal,
         SegmentBytes = options.SegmentBytes,
         KeptEntries = options.KeptEntries,
@@ -69,10 +69,10 @@ internal static class NodeOpener
                 Committed = core.CommittedMembership,
                 Format = context.Format,
             }),
-            Outside = context,
+            Dependencies = context,
         };
-        loop.Applied(start.Snapshot.Index);
-        context.Transport.Attach(self, start.Membership.Incarnation, context.Format, loop.Inbox.Lose);
+        loop.SetApplied(start.Snapshot.Index);
+        context.Transport.Attach(self, start.Membership.Incarnation, context.Format, loop.Inbox.OnPeerLost);
         return loop;
     }
 }

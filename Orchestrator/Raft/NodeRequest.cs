@@ -7,7 +7,7 @@ internal abstract class NodeRequest(CancellationToken ct)
 {
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public bool IsWithdrawn => ct.IsCancellationRequested;
+    public bool IsCancelled => ct.IsCancellationRequested;
 
     public Task Outcome => _done.Task;
 
@@ -26,7 +26,7 @@ internal abstract class NodeRequest(CancellationToken ct)
     internal sealed class Change(Func<RaftCore, LogPosition> propose, CancellationToken ct) : NodeRequest(ct)
     {
         /// <returns>the entry's log position</returns>
-        public LogPosition Ask(RaftCore core) => propose(core);
+        public LogPosition Propose(RaftCore core) => propose(core);
     }
 
     /// <summary>An action that runs directly on the loop.</summary>

@@ -8,12 +8,12 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
     private readonly List<WaitingChange> _all = [];
 
     /// <summary>Proposes the change. A rejected change fails immediately.</summary>
-    public void Take(NodeRequest.Change change, RaftCore core, long now)
+    public void Add(NodeRequest.Change change, RaftCore core, long now)
     {
         change.TakenAt = now;
         try
         {
-            _all.Add(new WaitingChange(change.Ask(core), change));
+            _all.Add(new WaitingChange(change.Propose(core), change));
         }
         catch (MembershipException e)
         {
@@ -40,7 +40,7 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
     {
         foreach (var (_, change) in _all.Where(entry => HasTimedOut(entry, now)))
             change.Fail(Lost());
-        _all.RemoveAll(entry => entry.Change.IsWithdrawn || HasTimedOut(entry, now));
+        _all.RemoveAll(entry => entry.Change.IsCancelled || HasTimedOut(entry, now));
     }
 
     public void FailAll(Exception reason)

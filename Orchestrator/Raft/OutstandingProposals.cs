@@ -18,14 +18,14 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
 
     public bool IsEmpty => _all.Count == 0;
 
-    public bool HasRoom => _all.Count == 0 || (_all.Count < options.MaxOutstanding
-        && _bytes < options.MaxOutstandingBytes && _next - Lowest < ClientSessions.MaxResults);
+    public bool HasCapacity => _all.Count == 0 || (_all.Count < options.MaxOutstanding
+        && _bytes < options.MaxOutstandingBytes && _next - Lowest < ClientSessions.MaxResultsPerClient);
 
     /// <summary>The lowest outstanding sequence, or the next one if none is outstanding.</summary>
     private ulong Lowest { get; set; } = 1;
 
     /// <summary>Assigns a sequence number and sends the proposal, or parks it until there is a leader.</summary>
-    public void Take(Proposal proposal, RaftCore core, long now)
+    public void Add(Proposal proposal, RaftCore core, long now)
     {
         proposal.Sequence = _next++;
         proposal.TakenAt = now;
@@ -59,12 +59,12 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             return;
         foreach (var proposal in _all.Values.ToArray())
         {
-            if (proposal.IsWithdrawn)
+            if (proposal.IsCancelled)
                 Remove(proposal.Sequence);
             else if (now - proposal.TakenAt > options.TicksOf(options.ProposalTimeout))
                 Fail(proposal.Sequence, ProposalFailure.Overloaded, "the managers did not confirm it within "
                     + $"{options.ProposalTimeout.TotalSeconds:0.#} s");
-            else if (!isLeader && now - proposal.SentAt > options.LongestElectionTicks)
+            else if (!isLeader && now - proposal.SentAt > options.MaxElectionTicks)
                 Park(proposal);
         }
     }
@@ -81,18 +81,18 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
 
     /// <summary>The leader rejected a forwarded command.</summary>
     /// <param name="sequence">the ticket of the forward</param>
-    public void Refuse(ulong sequence, ProposeResult why)
+    public void Reject(ulong sequence, ProposeResult reason)
     {
         if (!_all.TryGetValue(sequence, out var proposal))
             return;
         proposal.Copies = Math.Max(0, proposal.Copies - 1);
-        OnRejected(proposal, why);
+        OnRejected(proposal, reason);
     }
 
-    public void FailAll(ProposalFailure failure, string why)
+    public void FailAll(ProposalFailure failure, string reason)
     {
         foreach (var sequence in _all.Keys.ToArray())
-            Fail(sequence, failure, why);
+            Fail(sequence, failure, reason);
     }
 
     private void Send(Proposal proposal, RaftCore core, long now)
@@ -100,7 +100,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         var envelope = new CommandEnvelope
         {
             Client = client,
-            Born = startIndex,
+            StartIndex = startIndex,
             Sequence = proposal.Sequence,
             LowestOutstanding = Lowest,
             IsRetry = proposal.Copies > 0,
@@ -108,16 +108,16 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             Command = proposal.Command,
         };
         (proposal.SentAt, proposal.IsParked) = (now, false);
-        var answer = core.Forward(envelope.Encode(), proposal.Sequence);
-        if (answer == ProposeResult.Accepted)
+        var result = core.Forward(envelope.Encode(), proposal.Sequence);
+        if (result == ProposeResult.Accepted)
             proposal.Copies++;
         else
-            OnRejected(proposal, answer);
+            OnRejected(proposal, result);
     }
 
-    private void OnRejected(Proposal proposal, ProposeResult why)
+    private void OnRejected(Proposal proposal, ProposeResult reason)
     {
-        switch (why)
+        switch (reason)
         {
             case ProposeResult.TooLarge:
                 Fail(proposal.Sequence, ProposalFailure.TooLarge, "the change exceeds the leader's size limit");
@@ -139,10 +139,10 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         _parked.Add(proposal);
     }
 
-    private void Fail(ulong sequence, ProposalFailure failure, string why)
+    private void Fail(ulong sequence, ProposalFailure failure, string reason)
     {
         if (Remove(sequence) is { } proposal)
-            proposal.Fail(Failed(failure, why, proposal));
+            proposal.Fail(Failed(failure, reason, proposal));
     }
 
     private Proposal? Remove(ulong sequence)
@@ -155,9 +155,9 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         return proposal;
     }
 
-    private static ProposalException Failed(ProposalFailure failure, string why, Proposal proposal) => new(
+    private static ProposalException Failed(ProposalFailure failure, string reason, Proposal proposal) => new(
         failure,
         proposal.Copies == 0
-            ? $"the change was not made: {why}. Try again."
-            : $"it is not known whether the change was made: {why}. Check the current state before you try again.");
+            ? $"the change was not made: {reason}. Try again."
+            : $"it is not known whether the change was made: {reason}. Check the current state before you try again.");
 }

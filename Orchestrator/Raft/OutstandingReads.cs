@@ -17,7 +17,7 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
     private ulong _ticket = firstTicket;
     private int _waiting;
 
-    public void Take(NodeRequest.Read read, long now)
+    public void Add(NodeRequest.Read read, long now)
     {
         if (_waiting >= MaxWaiting)
         {
@@ -31,24 +31,24 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
     }
 
     /// <summary>Requests a read index for all new reads, if there is a leader.</summary>
-    public void Ask(RaftCore core, long now)
+    public void Request(RaftCore core, long now)
     {
         if (_new.Count == 0 || core.Leader.IsNone)
             return;
-        _inFlight.Add(++_ticket, new ReadBatch([.. _new]) { AskedAt = now });
+        _inFlight.Add(++_ticket, new ReadBatch([.. _new]) { SentAt = now });
         _new.Clear();
         core.Read(_ticket);
     }
 
     /// <summary>Handles a ReadIndex result. Rejected reads are retried at the next tick.</summary>
-    public void Answer(ReadReady answer)
+    public void OnReadIndex(ReadReady result)
     {
-        if (!_inFlight.Remove(answer.Ticket, out var batch))
+        if (!_inFlight.Remove(result.Ticket, out var batch))
             return;
-        if (answer.Index == 0)
+        if (result.Index == 0)
             _new.AddRange(batch.Reads);
         else
-            _confirmed.Add(batch with { Index = answer.Index });
+            _confirmed.Add(batch with { Index = result.Index });
     }
 
     public void Complete(ulong applied)
@@ -70,46 +70,46 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
             return;
         foreach (var (ticket, batch) in _inFlight.ToArray())
         {
-            if (now - batch.AskedAt <= options.LongestElectionTicks)
+            if (now - batch.SentAt <= options.MaxElectionTicks)
                 continue;
             _inFlight.Remove(ticket);
             _new.AddRange(batch.Reads);
         }
-        var why = $"the managers did not respond within {options.ProposalTimeout.TotalSeconds:0.#} s";
-        FailWhere(HasTimedOut, ProposalFailure.Overloaded, why);
+        var reason = $"the managers did not respond within {options.ProposalTimeout.TotalSeconds:0.#} s";
+        FailWhere(HasTimedOut, ProposalFailure.Overloaded, reason);
         // These batches stay until their index is applied, but their callers still time out.
         foreach (var read in _confirmed.SelectMany(batch => batch.Reads).Where(HasTimedOut))
-            read.Fail(Failed(ProposalFailure.Overloaded, why));
+            read.Fail(Failed(ProposalFailure.Overloaded, reason));
 
         bool HasTimedOut(NodeRequest.Read read) => now - read.TakenAt > options.TicksOf(options.ProposalTimeout);
     }
 
-    public void FailAll(ProposalFailure failure, string why)
+    public void FailAll(ProposalFailure failure, string reason)
     {
         foreach (var batch in _inFlight.Values.Concat(_confirmed))
             _new.AddRange(batch.Reads);
         _inFlight.Clear();
         _confirmed.Clear();
-        FailWhere(_ => true, failure, why);
+        FailWhere(_ => true, failure, reason);
     }
 
-    private void FailWhere(Func<NodeRequest.Read, bool> chosen, ProposalFailure failure, string why)
+    private void FailWhere(Func<NodeRequest.Read, bool> predicate, ProposalFailure failure, string reason)
     {
         _waiting -= _new.RemoveAll(read =>
         {
-            if (!read.IsWithdrawn && !chosen(read))
+            if (!read.IsCancelled && !predicate(read))
                 return false;
-            read.Fail(Failed(failure, why));
+            read.Fail(Failed(failure, reason));
             return true;
         });
     }
 
-    private static ProposalException Failed(ProposalFailure failure, string why) =>
-        new(failure, $"the cluster state could not be confirmed: {why}. Try again.");
+    private static ProposalException Failed(ProposalFailure failure, string reason) =>
+        new(failure, $"the cluster state could not be confirmed: {reason}. Try again.");
 
     private sealed record ReadBatch(ImmutableArray<NodeRequest.Read> Reads)
     {
-        public long AskedAt { get; init; }
+        public long SentAt { get; init; }
 
         public ulong Index { get; init; }
     }

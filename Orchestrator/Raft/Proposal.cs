@@ -13,7 +13,7 @@ internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, Ca
     public ulong FenceTerm { get; } = fenceTerm;
 
     /// <summary>The caller cancelled, so the command need not be written.</summary>
-    public bool IsWithdrawn => ct.IsCancellationRequested;
+    public bool IsCancelled => ct.IsCancellationRequested;
 
     public Task<Applied> Outcome => _done.Task;
 

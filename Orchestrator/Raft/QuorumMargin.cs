@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-internal static class QuorumMargin
+public static class QuorumMargin
 {
     /// <summary>How many more voters can fail without loss of quorum; negative if it is already lost.</summary>
     public static int Of(Membership membership, Func<Member, bool> isReachable)

@@ -7,7 +7,7 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Raft;
 
-internal sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimeProvider Time)
+public sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimeProvider Time)
 {
     /// <summary>The latest command format that the state machine reads, announced to peers; 0 for none.</summary>
     public int Format { get; init; }
@@ -48,18 +48,18 @@ internal sealed class NodeLoopContext
 
     public required StatusBoard Board { get; init; }
 
-    public required RaftContext Outside { get; init; }
+    public required RaftContext Dependencies { get; init; }
 
-    public IPeerTransport Transport => Outside.Transport;
+    public IPeerTransport Transport => Dependencies.Transport;
 
-    public TimeProvider Time => Outside.Time;
+    public TimeProvider Time => Dependencies.Time;
 
-    public IdSource Ids => Outside.Ids;
+    public IdSource Ids => Dependencies.Ids;
 
     /// <summary>The last applied index. Thread-safe.</summary>
     public ulong AppliedIndex => Volatile.Read(ref _appliedIndex);
 
-    public void Applied(ulong index) => Volatile.Write(ref _appliedIndex, index);
+    public void SetApplied(ulong index) => Volatile.Write(ref _appliedIndex, index);
 
     /// <summary>The member is connected and, if this is the leader, responding. Call on the loop only.</summary>
     public bool IsReachable(MemberId member) => member == Self || (Transport.LinkTo(member).IsUp

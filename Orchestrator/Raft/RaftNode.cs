@@ -11,9 +11,9 @@ namespace Orchestrator.Raft;
 /// <see cref="NodeLoop"/> does the work. Any disk or state machine exception is fatal. A single-member group works
 /// like any other: an entry is committed once it is flushed.
 /// </remarks>
-internal sealed partial class RaftNode : IProposer, IAsyncDisposable
+public sealed partial class RaftNode : IProposer, IAsyncDisposable
 {
-    private static readonly TimeSpan KeyLimit = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RotationTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>The poll interval while a key rotation waits for snapshots.</summary>
     private static readonly TimeSpan RotationPoll = TimeSpan.FromMilliseconds(100);
@@ -30,7 +30,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     private RaftNode(NodeLoopContext context)
     {
         _context = context;
-        _logger = context.Outside.Logger;
+        _logger = context.Dependencies.Logger;
         _loop = new NodeLoop(context);
     }
 
@@ -41,7 +41,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     public TimeProvider Time => _context.Time;
 
-    public TimeSpan TransferLimit => 3 * _context.Options.Election;
+    public TimeSpan TransferTimeout => 3 * _context.Options.Election;
 
     /// <summary>
     /// Opens the directory and restores the latest snapshot. Later entries are applied once the group confirms them.
@@ -75,7 +75,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     /// <summary>Works on any member: waits until the local state has reached a quorum-confirmed read index.</summary>
     /// <exception cref="ProposalException">there is no leader, or the request timed out</exception>
     public ValueTask ReadBarrierAsync(CancellationToken ct) =>
-        new(_context.Inbox.AskAsync(new NodeRequest.Read(ct), ct));
+        new(_context.Inbox.RequestAsync(new NodeRequest.Read(ct), ct));
 
     /// <summary>Completes when all earlier commits are applied locally. The loop must be running.</summary>
     /// <exception cref="LogException">the disk failed or an entry cannot be applied</exception>
@@ -124,12 +124,12 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     {
         _context.Inbox.ThrowIfClosed();
         await _context.Disk.RotateKeyAsync().WaitAsync(ct);
-        var begin = Time.GetTimestamp();
+        var start = Time.GetTimestamp();
         while (_context.Disk.HasOldKeys)
         {
-            if (Time.GetElapsedTime(begin) > KeyLimit)
+            if (Time.GetElapsedTime(start) > RotationTimeout)
                 throw new ProposalException(ProposalFailure.Overloaded, "the new key is in use, but files encrypted "
-                    + $"with the old key still exist after {KeyLimit.TotalSeconds:0} s: they will be deleted "
+                    + $"with the old key still exist after {RotationTimeout.TotalSeconds:0} s: they will be deleted "
                     + "after the next snapshots");
             // A new snapshot needs a new entry, so propose a no-op.
             await ProposeAsync(default, CommandEnvelope.NoTerm, ct);
@@ -138,7 +138,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     }
 
     /// <summary>Returns the current leadership or waits for the next; null when the node stops.</summary>
-    public Task<Leadership?> LeadAsync(CancellationToken ct) => _context.Board.LeadAsync(ct);
+    public Task<Leadership?> AwaitLeadershipAsync(CancellationToken ct) => _context.Board.AwaitLeadershipAsync(ct);
 
     /// <summary>The status now, and after each change of leader or members. A slow reader skips some.</summary>
     public IAsyncEnumerable<MemberStatus> WatchAsync(CancellationToken ct) => _context.Board.WatchAsync(ct);
@@ -154,11 +154,11 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     /// <summary>Proposes a membership change, and completes when it is applied locally.</summary>
     /// <param name="propose">runs on the loop; may throw <see cref="MembershipException"/></param>
     internal Task ChangeAsync(Func<RaftCore, LogPosition> propose, CancellationToken ct) =>
-        _context.Inbox.AskAsync(new NodeRequest.Change(propose, ct), ct);
+        _context.Inbox.RequestAsync(new NodeRequest.Change(propose, ct), ct);
 
     /// <param name="action">runs on the loop; may throw <see cref="MembershipException"/></param>
     internal Task CallAsync(Action<RaftCore> action, CancellationToken ct) =>
-        _context.Inbox.AskAsync(new NodeRequest.Call(action, ct), ct);
+        _context.Inbox.RequestAsync(new NodeRequest.Call(action, ct), ct);
 
     /// <summary>Runs the loop until cancelled; throws on a fatal error. Call it once.</summary>
     /// <exception cref="LogException">the disk failed or an entry cannot be applied: end the process</exception>

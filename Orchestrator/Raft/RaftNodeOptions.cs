@@ -12,7 +12,7 @@ public sealed record RaftNodeOptions
 
     public const int DefaultSnapshotEntries = 10_000;
 
-    private const int LargestProposal = 1024 * 1024 * 1024;
+    private const int ProposalBytesLimit = 1024 * 1024 * 1024;
 
     /// <summary>Dedicated to the log; created if missing.</summary>
     public required string Directory { get; init; }
@@ -75,22 +75,22 @@ public sealed record RaftNodeOptions
 
     internal int ElectionTicks => TicksOf(Election);
 
-    internal int LongestElectionTicks => 2 * ElectionTicks;
+    internal int MaxElectionTicks => 2 * ElectionTicks;
 
     internal int TicksOf(TimeSpan time) => (int)Math.Min(time.Ticks / Tick.Ticks, int.MaxValue);
 
     /// <exception cref="ArgumentException">a value is out of range, or two values conflict</exception>
-    internal void Validate()
+    public void Validate()
     {
         ArgumentException.ThrowIfNullOrEmpty(Directory);
         ArgumentException.ThrowIfNullOrEmpty(Node);
         ValidateTimes();
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxProposalBytes);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxProposalBytes, LargestProposal);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxProposalBytes, ProposalBytesLimit);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(InboxCapacity);
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxWaiting, InboxCapacity);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxOutstanding);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxOutstanding, ClientSessions.MaxResults);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxOutstanding, ClientSessions.MaxResultsPerClient);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(MaxOutstandingBytes);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(SnapshotEntries);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(SnapshotBytes);
@@ -118,21 +118,21 @@ public sealed record RaftNodeOptions
     private void ValidateTimes()
     {
         if (Tick < TimeSpan.FromMilliseconds(10) || Tick > TimeSpan.FromSeconds(1))
-            throw Wrong($"the tick is {Text(Tick)}: it must be between 10 ms and 1 s");
+            throw Invalid($"the tick is {Text(Tick)}: it must be between 10 ms and 1 s");
         if (Heartbeat < Tick || Heartbeat.Ticks % Tick.Ticks != 0)
-            throw Wrong($"the heartbeat is {Text(Heartbeat)}: it must be a multiple of the tick ({Text(Tick)})");
+            throw Invalid($"the heartbeat is {Text(Heartbeat)}: it must be a multiple of the tick ({Text(Tick)})");
         if (Election < 5 * Heartbeat || Election.Ticks % Tick.Ticks != 0)
-            throw Wrong($"the election timeout is {Text(Election)}: it must be a multiple of the tick ({Text(Tick)}) "
+            throw Invalid($"the election timeout is {Text(Election)}: it must be a multiple of the tick ({Text(Tick)}) "
                 + $"and at least five heartbeats ({Text(5 * Heartbeat)}), so that one or two lost messages do not "
                 + "trigger an election");
         if (Election > TimeSpan.FromMinutes(1))
-            throw Wrong($"the election timeout is {Text(Election)}: it must be at most 1 min");
+            throw Invalid($"the election timeout is {Text(Election)}: it must be at most 1 min");
         if (ProposalTimeout < 3 * Election)
-            throw Wrong($"the proposal timeout is {Text(ProposalTimeout)}: it must be at least three election "
+            throw Invalid($"the proposal timeout is {Text(ProposalTimeout)}: it must be at least three election "
                 + $"timeouts ({Text(3 * Election)}), so that requests do not fail during a leader change");
     }
 
     private static string Text(TimeSpan time) => $"{time.TotalMilliseconds:0.###} ms";
 
-    private static ArgumentException Wrong(string message) => new(message);
+    private static ArgumentException Invalid(string message) => new(message);
 }

@@ -59,7 +59,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
     {
         try
         {
-            var length = SessionsIn(snapshot.Span);
+            var length = SessionsLength(snapshot.Span);
             var sessions = length is { } bytes
                 ? RecordSerializer.Deserialize<SessionsImage>(snapshot.Slice(HeaderSize, bytes))
                 : new SessionsImage();
@@ -88,9 +88,9 @@ internal sealed class ReplicatedState(IStateMachine machine)
 
     private AppliedCommand Apply(LogEntry entry, in CommandEnvelope envelope)
     {
-        var verdict = _sessions.Begin(envelope, entry.Index);
-        var result = verdict.Result;
-        if (verdict.Answer == SessionAnswer.New)
+        var dedup = _sessions.Begin(envelope, entry.Index);
+        var result = dedup.Result;
+        if (dedup.Kind == DedupKind.New)
         {
             result = envelope.FenceTerm != 0 && envelope.FenceTerm != entry.Term
                 ? new Applied(entry.Index, new Refusal(RefusalKind.Stale, FencedProposer.Subject))
@@ -99,12 +99,12 @@ internal sealed class ReplicatedState(IStateMachine machine)
         }
         return new AppliedCommand(envelope.Client, envelope.Sequence)
         {
-            Result = verdict.Answer == SessionAnswer.Forgotten ? null : result,
+            Result = dedup.Kind == DedupKind.Forgotten ? null : result,
         };
     }
 
     /// <summary>The size of the session data in bytes; null if the snapshot has none.</summary>
-    private static int? SessionsIn(ReadOnlySpan<byte> snapshot)
+    private static int? SessionsLength(ReadOnlySpan<byte> snapshot)
     {
         if (snapshot is not [CommandEnvelope.Mark, ..])
             return null;

@@ -39,7 +39,7 @@ public sealed record ClientImage
 
     internal void Fill(ClientSession session)
     {
-        session.Forget(Floor);
+        session.DropBelow(Floor);
         foreach (var result in Results)
             session.Add(result.Sequence, result.ToApplied(), int.MaxValue);
     }

@@ -50,7 +50,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     }
 
     /// <summary>Forces a snapshot, regardless of what was applied since the last one.</summary>
-    public void Want() => _isRequested = true;
+    public void Request() => _isRequested = true;
 
     /// <summary>Resets the counters after a leader's snapshot was installed.</summary>
     public void Restart()
@@ -60,8 +60,8 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     }
 
     /// <summary>Captures the state if a snapshot is due. It is serialized and written in the background.</summary>
-    /// <param name="then">called on the loop with the first log index to keep</param>
-    public void TakeIfDue(AppliedState applied, ReplicatedState state, Action<AppliedState, ulong> then)
+    /// <param name="onDone">called on the loop with the first log index to keep</param>
+    public void TakeIfDue(AppliedState applied, ReplicatedState state, Action<AppliedState, ulong> onDone)
     {
         if (disk.KeyId != _key)
             (_key, _takenForKey) = (disk.KeyId, 0);
@@ -75,7 +75,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
         disk.WriteSnapshot(applied, state.CaptureSnapshot(), bytes =>
         {
             _stateBytes = bytes;
-            then(applied, keepFrom);
+            onDone(applied, keepFrom);
             disk.RemoveThrough(
                 disk.HasOldKeys ? applied.Position.Index : keepFrom - 1, () => _inProgress = false);
         });

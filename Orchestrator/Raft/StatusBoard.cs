@@ -14,7 +14,7 @@ internal sealed class StatusBoard(MemberStatus first)
     public MemberStatus Current => Volatile.Read(ref _current);
 
     /// <summary>Wakes watchers only if the leader, the membership or this member's leadership changed.</summary>
-    public void Show(MemberStatus status, Leadership? leadership)
+    public void Publish(MemberStatus status, Leadership? leadership)
     {
         TaskCompletionSource? changed = null;
         lock (_lock)
@@ -51,7 +51,7 @@ internal sealed class StatusBoard(MemberStatus first)
     }
 
     /// <summary>Returns the current leadership or waits for the next; null when the node stops.</summary>
-    public async Task<Leadership?> LeadAsync(CancellationToken ct)
+    public async Task<Leadership?> AwaitLeadershipAsync(CancellationToken ct)
     {
         while (true)
         {

@@ -8,7 +8,7 @@ internal sealed partial class StatusView(NodeLoopContext context)
     private const string Unresponsive =
         "the manager is connected but does not respond: it is hung, cannot connect back, or has lost data";
 
-    private readonly ILogger _logger = context.Outside.Logger;
+    private readonly ILogger _logger = context.Dependencies.Logger;
     private ImmutableArray<PeerStatus> _peers = [];
     private bool _hasLoggedLoss;
 
@@ -29,7 +29,7 @@ internal sealed partial class StatusView(NodeLoopContext context)
         _peers = peers.ToImmutable();
     }
 
-    public void Show(ulong applied, Leadership? leadership)
+    public void Publish(ulong applied, Leadership? leadership)
     {
         var core = context.Core;
         var status = new MemberStatus
@@ -44,11 +44,11 @@ internal sealed partial class StatusView(NodeLoopContext context)
             IsWriting = context.Disk.IsWriting,
             Membership = core.Membership,
             Committed = core.CommittedMembership,
-            Format = context.Outside.Format,
+            Format = context.Dependencies.Format,
             Peers = _peers,
             LostData = core.LostData ?? "",
         };
-        context.Board.Show(status, leadership);
+        context.Board.Publish(status, leadership);
         if (status.LostData.Length > 0 && !_hasLoggedLoss)
             LogLostData(status.LostData);
         _hasLoggedLoss |= status.LostData.Length > 0;

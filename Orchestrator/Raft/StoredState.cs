@@ -3,7 +3,7 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>Reads a stopped member's state as if its whole log were committed.</summary>
-internal static class StoredState
+public static class StoredState
 {
     /// <summary>For inspection only: the result must not be presented as committed state.</summary>
     /// <param name="options">the member's options; its directory must contain member state</param>
@@ -19,7 +19,7 @@ internal static class StoredState
 
     /// <summary>Applies the snapshot and all entries, including possibly uncommitted ones.</summary>
     /// <exception cref="LogException">an entry cannot be applied</exception>
-    public static ReplicatedState Replay(OpenedStorage opened, RaftContext context)
+    internal static ReplicatedState Replay(OpenedStorage opened, RaftContext context)
     {
         var state = new ReplicatedState(context.Machine);
         if (opened.Snapshot is { } snapshot)

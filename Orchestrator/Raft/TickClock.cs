@@ -11,14 +11,14 @@ internal sealed class TickClock(TimeProvider time, TimeSpan interval, Action wak
     private long _taken;
 
     /// <summary>
-    /// Ticks since the last call. After a pause of the whole process they are capped at <paramref name="atMost"/>:
+    /// Ticks since the last call. After a pause of the whole process they are capped at <paramref name="max"/>:
     /// enough to show that time has passed, but too few to count as several elections.
     /// </summary>
-    public int Take(int atMost)
+    public int Take(int max)
     {
         var due = (time.GetElapsedTime(_start).Ticks / _interval.Ticks) - _taken;
         _taken += due;
-        return (int)Math.Min(due, atMost);
+        return (int)Math.Min(due, max);
     }
 
     /// <summary>Ticks are still counted at their own interval, and are then taken in batches.</summary>

@@ -9,4 +9,4 @@ if (OperatingSystem.IsWindows())
 }
 
 return await CliApplication.RunAsync(
-    args, hostCommands: [], examineHost: () => Task.FromResult<IReadOnlyList<FindingDto>>([]), CancellationToken.None);
+    args, hostCommands: [], checkHost: () => Task.FromResult<IReadOnlyList<FindingDto>>([]), CancellationToken.None);

@@ -59,7 +59,7 @@ internal sealed class SimulatedNodes : IAsyncDisposable
         try
         {
             // The ping interval of an agent that has already received the cluster's settings.
-            var ping = SilenceLimits.HeartbeatOf(Defaults.NewHeartbeatPeriod, joined.Length) / 2;
+            var ping = HeartbeatTimeouts.HeartbeatOf(Defaults.NewHeartbeatPeriod, joined.Length) / 2;
             await Parallel.ForEachAsync(joined, new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, async (node, _) =>
             {
                 var agent = await ConnectAsync(node, address, ping, told, ct);

@@ -31,7 +31,7 @@ internal sealed class ProxyRouterTests
         using var certificate = new CertificateRequest("CN=web.test", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
         var http = lab.Services["web"].Http!;
         lab.Services["web"] = lab.Services["web"] with { Http = http with { Routes = [http.Routes[0] with { Tls = CertificateSource.Secret }] } };
-        host.Network.Take(lab.SetFor(host) with
+        host.Network.Receive(lab.SetFor(host) with
         {
             Certificates = [new ServedCertificate { Host = "web.test", Chain = certificate.ExportCertificatePem(), PrivateKey = key.ExportPkcs8PrivateKeyPem() }],
         });
@@ -84,14 +84,14 @@ internal sealed class ProxyRouterTests
         lab.Services["web"] = lab.Services["web"] with { Ports = [new PortConfig { Published = 9000, Target = HttpBackend.Port }], BySource = true };
 
         // If the limit grew with the certificates, these would take it beyond the test's patience.
-        host.Network.Take(lab.SetFor(host) with
+        host.Network.Receive(lab.SetFor(host) with
         {
             Certificates = [.. Enumerable.Range(0, 3000).Select(number => new ServedCertificate { Host = $"h{number}.test" })],
         });
         await Eventually.Get("the published port", () => lab.ClientSpace.FetchAsync(host.Address, "http://web:9000/ok"), text => text == "ok");
-        Assert.That(host.Network.InForce < host.Told || !Programs.Runs(hung));
+        Assert.That(host.Network.Applied < host.Told || !Programs.Runs(hung));
 
-        await Eventually.True("the acknowledgement", () => host.Network.InForce == host.Told);
+        await Eventually.True("the acknowledgement", () => host.Network.Applied == host.Told);
         Assert.That(Programs.Runs(hung), Is.False);
         await lab.ClientSpace.WaitProxiedAsync(host.Address, Url);
     }
@@ -109,11 +109,11 @@ internal sealed class ProxyRouterTests
             var web = lab.Services["web"];
             lab.Services["web"] = web with { Http = web.Http! with { Gateway = new GatewayPolicy { AllowedClients = ["198.51.100.0/24"] } } };
             lab.AddService("other", RouterLab.Network);
-            host.Network.Take(lab.SetFor(host));
+            host.Network.Receive(lab.SetFor(host));
             using var client = lab.ClientSpace.ClientOf(host.Address);
             await Eventually.Get("a refusal", () => client.GetAsync(new Uri(Url)), response => response.StatusCode == HttpStatusCode.Forbidden);
             await Eventually.True("the error", () => host.Network.Description.Error.Length > 0);
-            Assert.That(host.Network.InForce, Is.LessThan(host.Told));
+            Assert.That(host.Network.Applied, Is.LessThan(host.Told));
         }
         finally
         {
@@ -135,7 +135,7 @@ internal sealed class ProxyRouterTests
             Id = new TaskId("next"), Serves = false, Addresses = [new NetworkAddress { Network = joined.Network.Id, Address = joined.Address }],
         };
         Programs.Kill(proxy, "STOP");
-        host.Network.Take(lab.SetFor(host) with { Tasks = [backend.Task.Row, row] });
+        host.Network.Receive(lab.SetFor(host) with { Tasks = [backend.Task.Row, row] });
         await host.Network.PrepareAsync(new TaskNetworks(row.Id, [joined], null), CancellationToken.None).WaitAsync(Eventually.Patience);
         Assert.That(Programs.Runs(proxy), Is.False, "only the proxy that replaced the hung one can know the task");
     }

@@ -134,7 +134,7 @@ public sealed class ConnectorTests
             await lab.RunAsync(lab.Router, "nft", "flush", "set", "inet", "sn", set);
         await lab.RunAsync(lab.Router, "nft", "flush", "map", "inet", "sn", "from");
 
-        await connector.MendAsync(default);
+        await connector.RepairAsync(default);
 
         Assert.That(await lab.SetsAsync(), Is.EqualTo(whole));
     }
@@ -159,7 +159,7 @@ public sealed class ConnectorTests
     [Test]
     public void An_alias_fits_the_kernel_whatever_else_the_task_is_on()
     {
-        var crowded = First with { Others = [.. Enumerable.Range(1, 100).Select(i => IPAddress.Parse($"10.7.7.{i}"))] };
+        var crowded = First with { OtherAddresses = [.. Enumerable.Range(1, 100).Select(i => IPAddress.Parse($"10.7.7.{i}"))] };
         var alias = VethPair.OfContainer(Endpoint, 1, crowded).Links(exists: true).Split('"')[1];
 
         Assert.That(alias, Has.Length.LessThan(256));

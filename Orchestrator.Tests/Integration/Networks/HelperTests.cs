@@ -58,7 +58,7 @@ public sealed class HelperTests : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var launcher in _launchers)
-            await launcher.EndAsync();
+            await launcher.StopAsync();
         foreach (var server in _servers)
             server.Dispose();
         if (_lab is not null)
@@ -132,7 +132,7 @@ public sealed class HelperTests : IAsyncDisposable
 
         using (var process = System.Diagnostics.Process.GetProcessById(first.Pid))
             process.Kill();
-        await Eventually.True("its end", () => !first.Lives);
+        await Eventually.True("its end", () => !first.IsRunning);
         await launcher.EnsureAsync(default);
 
         Assert.That(await DigAsync("web"), Is.EqualTo("10.0.1.2 600"));
@@ -146,10 +146,10 @@ public sealed class HelperTests : IAsyncDisposable
         await launcher.EnsureAsync(default);
         var helper = HelperRecord.Load(_options.RecordFile)!;
 
-        await launcher.EndAsync();
-        await launcher.EndAsync();
+        await launcher.StopAsync();
+        await launcher.StopAsync();
 
-        Assert.That((helper.Lives, File.Exists(PluginSocket), File.Exists(_options.RecordFile)), Is.EqualTo((false, false, false)));
+        Assert.That((helper.IsRunning, File.Exists(PluginSocket), File.Exists(_options.RecordFile)), Is.EqualTo((false, false, false)));
     }
 
     [Test]
@@ -158,7 +158,7 @@ public sealed class HelperTests : IAsyncDisposable
         await Launcher("one").EnsureAsync(default);
         var helper = HelperRecord.Load(_options.RecordFile)!;
         Directory.Delete(_options.Directory, recursive: true);
-        await Eventually.True("its end", () => !helper.Lives);
+        await Eventually.True("its end", () => !helper.IsRunning);
         Assert.That(File.Exists(PluginSocket), Is.False);
     }
 

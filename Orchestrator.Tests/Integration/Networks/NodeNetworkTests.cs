@@ -477,7 +477,7 @@ public sealed class NodeNetworkTests
         lab.AddNetwork(1, RouterLab.Network);
         lab.AddService("web", RouterLab.Network);
         var host = lab.Hosts[0];
-        await RouterLab.RestartAsync(host, settings => settings with { Look = TimeSpan.FromHours(1) });
+        await RouterLab.RestartAsync(host, settings => settings with { CheckInterval = TimeSpan.FromHours(1) });
         await lab.StartAsync(1, "web", RouterLab.Network);
         var helper = Tests.Support.Harness.Programs.With($"network-helper {host.Settings.DataDirectory}").Single();
         Tests.Support.Harness.Programs.Kill(helper);
@@ -512,7 +512,7 @@ public sealed class NodeNetworkTests
         lab.AddService("web", RouterLab.Network);
         lab.AddService("brief", "short");
         var host = lab.Hosts[0];
-        await RouterLab.RestartAsync(host, settings => settings with { Look = TimeSpan.FromMilliseconds(200) });
+        await RouterLab.RestartAsync(host, settings => settings with { CheckInterval = TimeSpan.FromMilliseconds(200) });
         await lab.StartAsync(1, "web", RouterLab.Network);
         var brief = await lab.StartAsync(1, "brief", "short");
         Assert.That(await ChainsAsync(), Does.Contain("chain net_1 ").And.Contain("chain net_2 "));
@@ -626,7 +626,7 @@ public sealed class NodeNetworkTests
         lab.AddNetwork(1, RouterLab.Network);
         lab.AddService("web", RouterLab.Network, Web);
         var host = lab.Hosts[0];
-        await RouterLab.RestartAsync(host, settings => settings with { Look = TimeSpan.FromMilliseconds(200) });
+        await RouterLab.RestartAsync(host, settings => settings with { CheckInterval = TimeSpan.FromMilliseconds(200) });
         await lab.StartAsync(2, "web", RouterLab.Network);
         await AssertAnswer(lab.ClientSpace, host.Address, 8080, "web.11 sees 192.0.2.10");
 
@@ -651,7 +651,7 @@ public sealed class NodeNetworkTests
         await host.StopAsync();
         Assert.That(router.IsIntact());
 
-        await lab.RunAsync(router.Space, "sh", "-c", $"ip link set {device} down && ip link set {device} up");
+        await lab.RunAsync(router.Netns, "sh", "-c", $"ip link set {device} down && ip link set {device} up");
         Assert.That(router.IsIntact(), Is.False);
     }
 
@@ -662,7 +662,7 @@ public sealed class NodeNetworkTests
         lab.AddNetwork(1, RouterLab.Network);
         lab.AddService("web", RouterLab.Network, Web);
         var host = lab.Hosts[0];
-        await RouterLab.RestartAsync(host, settings => settings with { Look = TimeSpan.FromSeconds(1) });
+        await RouterLab.RestartAsync(host, settings => settings with { CheckInterval = TimeSpan.FromSeconds(1) });
         await lab.StartAsync(1, "web", RouterLab.Network);
         await AssertAnswer(lab.ClientSpace, host.Address, 8080, "web.11 sees 192.0.2.10");
 
@@ -707,7 +707,7 @@ public sealed class NodeNetworkTests
         var host = lab.Hosts[0];
         using var other = new LabHost(1, host.Path);
         other.Start();
-        other.Network.Take(lab.SetFor(host));
+        other.Network.Receive(lab.SetFor(host));
         await Eventually.True("a refusal", () => other.Network.Description.Error.Contains(host.Settings.DataDirectory));
         await other.Network.RemoveAsync(CancellationToken.None);
         await AssertAnswer(lab.ClientSpace, host.Address, 8080, "web.11 sees 192.0.2.10");
@@ -732,7 +732,7 @@ public sealed class NodeNetworkTests
         await Eventually.Get(
             "published again", () => RouterLab.AskAsync(lab.ClientSpace, host.Address, 8080),
             answer => answer == "web.11 sees 192.0.2.10");
-        Assert.That(host.Network.InForce, Is.Zero, "no manager has said anything");
+        Assert.That(host.Network.Applied, Is.Zero, "no manager has said anything");
     }
 
     [Test]
@@ -744,7 +744,7 @@ public sealed class NodeNetworkTests
         await lab.StartAsync(2, "web", RouterLab.Network);
         var host = lab.Hosts[0];
         await Eventually.True("a saved view", () => new ViewFile(host.Settings).Load() is { Tasks.Count: > 0 });
-        await RouterLab.RestartAsync(host, settings => settings with { Look = TimeSpan.FromSeconds(1) });
+        await RouterLab.RestartAsync(host, settings => settings with { CheckInterval = TimeSpan.FromSeconds(1) });
 
         if (flushesRules)
             await lab.RunAsync(host.Path, "nft", "flush", "ruleset");
@@ -771,19 +771,19 @@ public sealed class NodeNetworkTests
         }));
 
         await lab.RunAsync(lab.Fabric, "ip", "link", "set", "v2", "mtu", "1400");
-        Assert.That((await WaysOf(one)).Single().Longest, Is.InRange(1340, 1354), "a bridge lets through a tag of 4 bytes more");
+        Assert.That((await WaysOf(one)).Single().MaxPacketSize, Is.InRange(1340, 1354), "a bridge lets through a tag of 4 bytes more");
         await lab.RunAsync(lab.Fabric, "ip", "link", "set", "v2", "mtu", "1500");
 
         await lab.RunAsync(two.Path, "iptables", "-A", "INPUT", "-p", "udp", "--dport", "4789", "-j", "DROP");
         Assert.That(await WaysOf(one), Is.EqualTo(new[] { new PeerPath(two.Address, 0, false) }), "it is closed there");
         Assert.That(await WaysOf(two), Is.EqualTo(new[] { new PeerPath(one.Address, 0, true) }), "it is closed here");
 
-        Assert.That((await one.Network.ExamineAsync(CancellationToken.None))!.LacksRules, Is.False);
+        Assert.That((await one.Network.DiagnoseAsync(CancellationToken.None))!.LacksRules, Is.False);
         await lab.RunAsync(one.Path, "nft", "flush", "ruleset");
-        Assert.That((await one.Network.ExamineAsync(CancellationToken.None))!.LacksRules, Is.True);
+        Assert.That((await one.Network.DiagnoseAsync(CancellationToken.None))!.LacksRules, Is.True);
 
         static async Task<PeerPath[]> WaysOf(LabHost host) =>
-            [.. (await host.Network.ExamineAsync(CancellationToken.None))!.Ways];
+            [.. (await host.Network.DiagnoseAsync(CancellationToken.None))!.PeerPaths];
     }
 
     private static async Task<string> PictureAsync(RouterLab lab, LabHost host) =>

@@ -64,7 +64,7 @@ public sealed class PluginTests : IAsyncDisposable
         await _end.CancelAsync();
         await _serving;
         _clock.Advance(TimeSpan.FromMinutes(1));
-        await _work.IdleAsync(CancellationToken.None);
+        await _work.WaitUntilIdleAsync(CancellationToken.None);
         _client.Dispose();
         _connector.Dispose();
         await _lab.DisposeAsync();
@@ -151,7 +151,7 @@ public sealed class PluginTests : IAsyncDisposable
         Assert.That(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null)), Is.EqualTo(
             """{"Interface":{"Address":"10.0.1.8/32","MacAddress":"02:42:0a:00:01:08"}}"""));
         await CallAsync("/NetworkDriver.DeleteEndpoint", Named());
-        await _work.IdleAsync(default);
+        await _work.WaitUntilIdleAsync(default);
         Assert.That(requests, Is.EqualTo(new[]
         {
             $$"""{"Join":"{{Endpoint}}","Leave":"","Network":"n1"}""", $$"""{"Join":"","Leave":"{{Endpoint}}","Network":""}""",
@@ -221,7 +221,7 @@ public sealed class PluginTests : IAsyncDisposable
         File.Delete(sandbox);
         File.CreateSymbolicLink(sandbox, $"/proc/{await _lab.StartTaskAsync()}/ns/net");
         _clock.Advance(TimeSpan.FromSeconds(1));
-        await _work.IdleAsync(default);
+        await _work.WaitUntilIdleAsync(default);
         Assert.That(await _lab.RunAsync(sandbox, "nft", "list", "ruleset"), Does.Contain("ip daddr set 10.0.1.1"));
     }
 

@@ -112,7 +112,7 @@ public sealed class PolicyEnforcerTests
         SetPolicy(lab, "db", Allow());
         await lab.TellAsync();
         await Eventually.True("a saved policy",
-            () => new ViewFile(host.Settings).Load()?.Services["db"].Policy is not null, host.Settings.Look / 2);
+            () => new ViewFile(host.Settings).Load()?.Services["db"].Policy is not null, host.Settings.CheckInterval / 2);
         await host.StopAsync();
         await lab.LoseKernelStateAsync(host);
 
@@ -169,7 +169,7 @@ public sealed class PolicyEnforcerTests
             Throws.InstanceOf<NetworkException>().With.Message.StartsWith("cannot limit the task's bandwidth"));
         var other = await lab.StartAsync(1, "other", "one");
         Assert.That(await RouterLab.AskAsync(other.Space, web.Address, 80), Does.StartWith("web.11 sees"));
-        Assert.That((await lab.Hosts[0].Network.ExamineAsync(CancellationToken.None))!.BandwidthError, Is.Not.Empty);
+        Assert.That((await lab.Hosts[0].Network.DiagnoseAsync(CancellationToken.None))!.BandwidthError, Is.Not.Empty);
     }
 
     private static async Task<RouterLab> CreateAsync(int hosts)

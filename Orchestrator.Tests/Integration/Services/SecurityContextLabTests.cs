@@ -55,12 +55,12 @@ public sealed class SecurityContextLabTests : DockerLab
         {
             var store = new TaskFileStore(Path.Combine(scratch.FullName, "memory"));
             TaskTokenSet Tokens(string token) => new() { Tokens = StringMap.Empty.Add(Assignments.Id(1).Value, token) };
-            store.Take(Tokens("first"));
+            store.Apply(Tokens("first"));
             var folder = store.PrepareAccount(
                 Assignments.Of() with { ServiceLabels = StringMap.Empty.Add(ServiceOptions.ServiceAccount.Label, "bot") }, isMounted: true);
             var spec = RuntimeTasks.Shell("until grep -q second $SWARMNET_TOKEN_FILE; do sleep 0.1; done") with { User = "1234" };
             var id = await StartAsync(Next(spec) with { Privileges = new() { ServiceAccount = folder } });
-            store.Take(Tokens("second"));
+            store.Apply(Tokens("second"));
             Assert.That((await WaitForAsync(id, seen => seen.State == ContainerState.Exited)).ExitCode, Is.Zero);
         }
         finally

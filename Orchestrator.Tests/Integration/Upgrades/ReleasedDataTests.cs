@@ -159,8 +159,8 @@ internal sealed class ReleasedDataTests(string release)
         var versions = state.Secrets.Values.Where(secret => secret.Name == "password").OrderBy(secret => secret.Number);
         Assert.That(versions.Select(secret => Encoding.UTF8.GetString(secret.Data.Span).Trim()), Is.EqualTo(new[] { "first", "second" }));
         var token = AccessToken.TryParse((await ReadAsync("ui-token")).Trim())!;
-        var stored = state.PageTokens[token.Id];
-        Assert.That((token.Fits(stored.Digest), stored.LooksOnly, stored.ExpiresAt.Year), Is.EqualTo((true, true, 2027)));
+        var stored = state.WebUiTokens[token.Id];
+        Assert.That((token.Matches(stored.Digest), stored.IsReadOnly, stored.ExpiresAt.Year), Is.EqualTo((true, true, 2027)));
     }
 
     /// <summary>Lists recorded values that are now missing or different. Additional fields are allowed.</summary>

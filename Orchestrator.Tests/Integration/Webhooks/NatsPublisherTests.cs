@@ -38,7 +38,7 @@ internal sealed class NatsPublisherTests
         await _server.StartAsync();
         using var closed = new ClosedPort();
         await using var publisher = PublisherOf(new(), $"nats://{closed.Address},{_server.Url}");
-        Assert.That(await publisher.PublishAsync(Event(1), Cluster, default), Is.EqualTo(HookAnswer.Outage(
+        Assert.That(await publisher.PublishAsync(Event(1), Cluster, default), Is.EqualTo(HookResult.Outage(
             "no JetStream stream matches the subject swarmnet.task.failed, or the stream is unavailable: create a stream with the subject swarmnet.>")));
         await _server.CreateStreamAsync();
         ulong[] indexes = [1, 2, 1, 2];
@@ -47,7 +47,7 @@ internal sealed class NatsPublisherTests
 
         await _server.KillAsync();
         var failed = await publisher.PublishAsync(Event(3), Cluster, default);
-        Assert.That((failed.IsTaken, failed.IsOutage), Is.EqualTo((false, true)));
+        Assert.That((failed.IsAccepted, failed.IsOutage), Is.EqualTo((false, true)));
         await _server.StartAsync();
         Assert.That((await publisher.PublishAsync(Event(3), Cluster, default)).Error, Is.Empty);
         Assert.That((await _server.ReadAsync()).Select(one => $"{one["nats"]} {one["id"]}"),
@@ -60,7 +60,7 @@ internal sealed class NatsPublisherTests
         await _server.StartAsync("max_payload: 4096");
         await _server.CreateStreamAsync(""","max_msg_size":2000,"max_msgs":1,"discard":"new" """);
         await using var publisher = PublisherOf(new());
-        var answers = new List<HookAnswer>();
+        var answers = new List<HookResult>();
         int[] sizes = [5000, 2500, 1, 1];
         foreach (var size in sizes)
             answers.Add(await publisher.PublishAsync(Event((ulong)answers.Count + 1, size), Cluster, default));
@@ -193,7 +193,7 @@ internal sealed class NatsPublisherTests
 
     private static ClusterEvent Event(ulong index, int size = 1) => new()
     {
-        Place = new EventPlace { Index = index }, At = DateTimeOffset.UnixEpoch, Type = "task", Action = "failed", Subject = "t1",
+        Cursor = new EventCursor { Index = index }, At = DateTimeOffset.UnixEpoch, Type = "task", Action = "failed", Subject = "t1",
         Attributes = StringMap.Empty.Add("error", new string('x', size)),
     };
 

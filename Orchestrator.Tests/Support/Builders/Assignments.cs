@@ -15,7 +15,7 @@ internal static class Assignments
         Slot = number,
         NodeId = Node,
         Desired = desired,
-        Known = new TaskStatus { State = TaskState.Assigned },
+        StoredStatus = new TaskStatus { State = TaskState.Assigned },
         Template = new TaskTemplate { Container = new ContainerSpec { Image = "web:1" } },
     };
 
@@ -43,11 +43,11 @@ internal static class Assignments
     };
 
     public static AssignmentSet Complete(ulong version, params Assignment[] tasks) =>
-        new() { Complete = true, ResultsIn = version, Put = [.. tasks] };
+        new() { Complete = true, Number = version, Put = [.. tasks] };
 
     public static AssignmentSet Change(ulong from, params Assignment[] tasks) =>
-        new() { AppliesTo = from, ResultsIn = from + 1, Put = [.. tasks] };
+        new() { AppliesTo = from, Number = from + 1, Put = [.. tasks] };
 
     public static AssignmentSet Remove(ulong from, params TaskId[] tasks) =>
-        new() { AppliesTo = from, ResultsIn = from + 1, Removed = [.. tasks] };
+        new() { AppliesTo = from, Number = from + 1, Removed = [.. tasks] };
 }

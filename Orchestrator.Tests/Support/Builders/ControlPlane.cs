@@ -247,7 +247,7 @@ internal sealed class ControlPlane(int seed = 1)
     private static string Describe(byte[] command) => string.Join(", ", RecordSerializer.Deserialize<Transaction>(command).Changes
         .Select(change => change.Value switch
         {
-            ServiceTask task => $"{change.Kind} {task.Id.Value[..5]} {task.ServiceId}.{task.Place} revision {task.Revision} "
+            ServiceTask task => $"{change.Kind} {task.Id.Value[..5]} {task.ServiceId}.{task.SlotKey} revision {task.Revision} "
                 + $"{task.Desired}/{task.Status.State} on {task.NodeId} {task.Eviction?.Reason} {task.Status.Error}",
             Service service => $"{change.Kind} {service.Id} {service.UpdateStatus} {service.Job?.Newest}",
             _ => $"{change.Kind} {change.Key}",

@@ -64,9 +64,9 @@ internal sealed class FakeNode : ILocalNode
 
     public Task ApplyUnlockKeyAsync(CancellationToken ct) => Task.CompletedTask;
 
-    public ImmutableArray<TaskUse> Use { get; set; } = [];
+    public ImmutableArray<TaskResourceUsage> Use { get; set; } = [];
 
-    public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => Task.FromResult(Use);
+    public Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) => Task.FromResult(Use);
 
     public TrafficTotals? Traffic { get; set; }
 
@@ -74,7 +74,7 @@ internal sealed class FakeNode : ILocalNode
 
     public HostFacts? Facts { get; set; }
 
-    public Task<HostFacts> ExamineAsync(CancellationToken ct) => Task.FromResult(Facts!);
+    public Task<HostFacts> CollectFactsAsync(CancellationToken ct) => Task.FromResult(Facts!);
 
     public RestoreCommand? Restore { get; private set; }
 

@@ -219,7 +219,7 @@ internal sealed class RegistryServer : IAsyncDisposable
 
     private static string TokenFor(string? scope) => Digest(Encoding.UTF8.GetBytes($"token {scope}"))[7..];
 
-    private sealed class ThisHostOnly() : DelegatingHandler(RegistryClient.OpenNetwork(new InsecureRegistries()))
+    private sealed class ThisHostOnly() : DelegatingHandler(RegistryClient.CreateHandler(new InsecureRegistries()))
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
             request.RequestUri!.IsLoopback

@@ -90,10 +90,10 @@ internal sealed class RouterLab : IAsyncDisposable
     internal async Task TellAsync(params LabHost[] hosts)
     {
         foreach (var host in hosts)
-            host.Network.Take(SetFor(host));
+            host.Network.Receive(SetFor(host));
         foreach (var host in hosts)
             await Eventually.TrueAsync(
-                () => host.Network.InForce == host.Told, $"host {host.Number} carries what it was told",
+                () => host.Network.Applied == host.Told, $"host {host.Number} carries what it was told",
                 () => host.Network.Description.Error);
     }
 

@@ -160,7 +160,7 @@ public sealed class NamespaceBoundaryTests
         Expect(204, await user.SendAsync("DELETE", $"{Accounts}/bot"));
         Assert.That((NameOf(first), NameOf(second)), Is.EqualTo(($"service-account:{strong}/bot", (string?)null)));
 
-        string? NameOf(ServiceTask task) => ServiceAccountTokens.CheckOf(tokens[task.Key])!(_host.State, now)?.Name;
+        string? NameOf(ServiceTask task) => ServiceAccountTokens.CreateCheck(tokens[task.Key])!(_host.State, now)?.Name;
     }
 
     private async Task<Service> CreateAsync(string space, string spec)

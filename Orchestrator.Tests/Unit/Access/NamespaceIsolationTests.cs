@@ -199,7 +199,7 @@ public sealed class NamespaceIsolationTests(string owner, string other)
         var label = owner == "default" ? "" : $"namespace=\"{owner}\",";
         Assert.That((await _host.GetAsync("/metrics")).Body,
             Does.Contain($"swarmnet_service_wanted_tasks{{{label}service=\"{Canary}\"}} 1"));
-        var events = _host.State.Events.Behind(EventPlace.Beginning)
+        var events = _host.State.Events.After(EventCursor.Start)
             .Where(one => one.Attributes["name"].StartsWith(Canary, StringComparison.Ordinal)).ToArray();
         Assert.That(events.Select(one => one.Type).Distinct().Count(), Is.EqualTo(6));
         Assert.That(events.Select(one => one.Attributes.GetValueOrDefault("namespace")),

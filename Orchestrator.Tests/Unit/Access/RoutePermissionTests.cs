@@ -39,7 +39,7 @@ public sealed class RoutePermissionTests
     public async Task StartAsync()
     {
         _host = await ApiHost.StartManagerAsync();
-        _host.Context.Page = new("http://localhost/", () => null);
+        _host.Context.WebUi = new("http://localhost/", () => null);
     }
 
     [TearDown]
@@ -91,7 +91,7 @@ public sealed class RoutePermissionTests
         await using var app = WebUiServer.Create(_context, _host.Context, Listen);
         var tokens = await TokensAsync("Authorization", "Bearer ");
         var session = new DefaultHttpContext();
-        FileCookie.Set(session, _host.State.PageTokens.Values.Single(token => !token.LooksOnly), "/");
+        FileCookie.Set(session, _host.State.WebUiTokens.Values.Single(token => !token.IsReadOnly), "/");
         var cookie = session.Response.Headers.SetCookie.ToString().Split(';')[0];
         await CheckAsync("web-ui", app, [new("anonymous"), new("cookie", cookie, "Cookie"), .. tokens]);
     }

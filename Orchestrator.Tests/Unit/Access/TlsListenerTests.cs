@@ -142,7 +142,7 @@ public sealed class TlsListenerTests
         await silent.ConnectAsync(IPAddress.Loopback, Port);
         List<SslStream> slow = [await SendAsync(head)];
         for (var i = 0; i <= RequestBodyLimiter.Count; i++)
-            slow.Add(await SendAsync($"{head}Content-Length: 4000000\r\n\r\n{new string(' ', RequestBody.Small + 1000)}"));
+            slow.Add(await SendAsync($"{head}Content-Length: 4000000\r\n\r\n{new string(' ', RequestBody.SmallLimit + 1000)}"));
 
         var data = Convert.ToBase64String(new byte[400_000]);
         Expect(201, await other.CallAsync("POST", "/configs/create", $$"""{"Name":"large","Data":"{{data}}"}"""));

@@ -115,7 +115,7 @@ public sealed class UserTests
     [Test]
     public async Task Nobody_grants_borrows_or_removes_more_than_they_hold()
     {
-        _host.Context.Page = new("http://localhost/", () => null);
+        _host.Context.WebUi = new("http://localhost/", () => null);
         await _host.CreateRoleAsync("people", "*:user,role", "create:web-ui-token");
         await _host.CreateRoleAsync("mounts", "use:host-mount");
         await _host.CreateUserAsync("root", "admin");
@@ -179,7 +179,7 @@ public sealed class UserTests
         var user = await _host.CreateUserAsync("dev", "deployer");
         Expect(200, await user.PostAsync($"/services/web/update?version={alone.Meta.Version}",
             """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"app:2"}}}"""));
-        Assert.That(_host.State.RevisionsOf(alone.Id).Select(revision => revision.MadeBy), Is.EqualTo(["", "dev"]));
+        Assert.That(_host.State.RevisionsOf(alone.Id).Select(revision => revision.Author), Is.EqualTo(["", "dev"]));
     }
 
     [Test]

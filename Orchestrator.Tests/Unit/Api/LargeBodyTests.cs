@@ -35,11 +35,11 @@ public sealed class LargeBodyTests
     public async Task Large_bodies_wait_for_a_slot_once_too_many_are_in_memory()
     {
         using var limiter = new RequestBodyLimiter();
-        var taken = Enumerable.Range(0, RequestBodyLimiter.Count).Select(_ => limiter.None()).ToList();
+        var taken = Enumerable.Range(0, RequestBodyLimiter.Count).Select(_ => limiter.CreateLease()).ToList();
         foreach (var slot in taken)
-            await slot.TakeAsync(CancellationToken.None);
-        using var other = limiter.None();
-        var waiting = other.TakeAsync(CancellationToken.None).AsTask();
+            await slot.AcquireAsync(CancellationToken.None);
+        using var other = limiter.CreateLease();
+        var waiting = other.AcquireAsync(CancellationToken.None).AsTask();
         Assert.That(waiting.IsCompleted, Is.False);
         taken[0].Dispose();
         await waiting.WaitAsync(ApiHost.Patience);
@@ -49,7 +49,7 @@ public sealed class LargeBodyTests
     [Test]
     public async Task A_large_body_releases_its_slot()
     {
-        var service = "{\"Unknown\":\"" + new string('a', 2 * RequestBody.Small) + "\"}";
+        var service = "{\"Unknown\":\"" + new string('a', 2 * RequestBody.SmallLimit) + "\"}";
         for (var i = 0; i < 2 * RequestBodyLimiter.Count; i++)
             Assert.That((await _host.PostAsync("/services/create", service)).Status, Is.EqualTo(400));
     }

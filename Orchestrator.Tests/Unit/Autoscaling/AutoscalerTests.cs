@@ -21,7 +21,7 @@ public sealed class AutoscalerTests
     {
         var policy = Policy("max=99,cpu=50%");
         var reading = new MetricReading(policy.Targets[0], percent * measured, measured) { Missing = missing };
-        Assert.That(reading.Judge(policy, current).Replicas, Is.EqualTo(expected));
+        Assert.That(reading.Evaluate(policy, current).Replicas, Is.EqualTo(expected));
     }
 
     [TestCase("query=10", 95, 10)]
@@ -30,7 +30,7 @@ public sealed class AutoscalerTests
     public void A_query_is_a_total_or_a_value(string target, double result, int expected)
     {
         var policy = Policy($"max=99,{target}");
-        Assert.That(new MetricReading(policy.Targets[0], result, 3).Judge(policy, 4).Replicas, Is.EqualTo(expected));
+        Assert.That(new MetricReading(policy.Targets[0], result, 3).Evaluate(policy, 4).Replicas, Is.EqualTo(expected));
     }
 
     [TestCase("", "0:5 15:10 30:20 45:40")]

@@ -107,7 +107,7 @@ internal sealed class ScaleToZeroTests
     {
         _plane.UpdateService(_id, spec => spec with { Update = new UpdatePolicy { Order = UpdateOrder.StartFirst } }, template: true);
         Run(2 * Idle);
-        Assert.That((Replicas, Service.UpdateStatus?.IsUnderWay), Is.EqualTo((1UL, true)));
+        Assert.That((Replicas, Service.UpdateStatus?.IsInProgress), Is.EqualTo((1UL, true)));
     }
 
     [Test]

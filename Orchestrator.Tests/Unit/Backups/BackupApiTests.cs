@@ -88,11 +88,11 @@ internal sealed class BackupApiTests
         var task = await _host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value);
         await _host.ApplyAsync(Change.Create(new Volume { Id = "1", Name = "data", EngineName = "data", NodeId = FakeNode.Id }));
 
-        Assert.That(() => Target(), Throws.TypeOf<BackupRunException>().With.Message.Contains("set the command again"));
+        Assert.That(() => Target(), Throws.TypeOf<StorageException>().With.Message.Contains("set the command again"));
         Expect(403, await _deployer.PostAsync(Data, dump));
         Assert.That(Expect(403, await _deployer.PostAsync($"{Data}/restore", "{}")).Message, Does.Contain("host-mount"));
         Expect(200, await _host.PostAsync(Data, Policy(rest: """ "Consistency":"command","KeepLast":3 """)));
-        Assert.That(() => Target(), Throws.TypeOf<BackupRunException>().With.Message.Contains("set the command again"));
+        Assert.That(() => Target(), Throws.TypeOf<StorageException>().With.Message.Contains("set the command again"));
         Expect(200, await _host.PostAsync(Data, dump));
         Assert.That(Target(), Is.EqualTo(task.Id));
 

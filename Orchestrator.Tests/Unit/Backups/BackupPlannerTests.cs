@@ -158,12 +158,12 @@ internal sealed class BackupPlannerTests
         {
             _cluster.Plane.Advance(TimeSpan.FromHours(1));
             Schedule();
-            Finish(Runs.Single(run => !run.IsOver).Id, hour == 0 ? null : BackupPhase.Preparing);
+            Finish(Runs.Single(run => !run.IsFinished).Id, hour == 0 ? null : BackupPhase.Preparing);
             Schedule();
         }
         Assert.That(Runs, Has.Length.EqualTo(BackupScheduler.KeptRuns + 1));
         Assert.That((Runs[0].Phase, Actions().Count(action => action == "overdue")), Is.EqualTo((BackupPhase.Succeeded, 1)));
-        Assert.That(BackupProblems.Of(State, Now).Single().Finding.What,
+        Assert.That(BackupProblems.Of(State, Now).Single().Finding.Summary,
             Is.EqualTo("the backup of volume data is overdue, and failed: disk full"));
     }
 
@@ -209,7 +209,7 @@ internal sealed class BackupPlannerTests
         Apply([Change.Create(new BackupPolicy { Volume = "data", Settings = Settings, Schedule = "@daily", TimeZone = "Mars/Base" })]);
         Schedule();
         Assert.That(Actions(), Does.Contain("overdue"));
-        Assert.That(BackupProblems.Of(State, Now).Single().Finding.What, Does.Contain("'Mars/Base' is unknown"));
+        Assert.That(BackupProblems.Of(State, Now).Single().Finding.Summary, Does.Contain("'Mars/Base' is unknown"));
     }
 
     [TestCaseSource(nameof(Seeds))]
@@ -219,7 +219,7 @@ internal sealed class BackupPlannerTests
         for (var round = 0; round < 60; round++)
         {
             var node = $"{(char)('a' + random.Next(3))}";
-            var open = Runs.Where(run => !run.IsOver).ToArray();
+            var open = Runs.Where(run => !run.IsFinished).ToArray();
             var chosen = open.Length > 0 ? open[random.Next(open.Length)] : null;
             switch (random.Next(12))
             {
@@ -249,9 +249,9 @@ internal sealed class BackupPlannerTests
         }
         _cluster.Set(NodeState.Ready, "a", "b", "c");
         for (var left = 3; left > 0; left--)
-            foreach (var run in Runs.Where(run => !run.IsOver))
+            foreach (var run in Runs.Where(run => !run.IsFinished))
                 Finish(run.Id);
-        Assert.That(Runs.Where(run => !run.IsOver), Is.Empty);
+        Assert.That(Runs.Where(run => !run.IsFinished), Is.Empty);
         Assert.That(State.Volumes.Values.Select(copy => copy.Hold), Is.All.Null);
         Assert.That(_cluster.NodesOf(_db), Is.EqualTo(State.Volumes.Values.Single(copy => copy.IsActive).NodeId.Value));
     }

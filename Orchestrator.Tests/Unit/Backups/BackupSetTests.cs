@@ -186,7 +186,7 @@ internal sealed class BackupSetTests
     {
         _rig.Cluster.Update(_rig.Db, spec => VolumeCluster.Mounting(spec, [.. spec.Template.Container.Mounts, VolumeCluster.Named("logs")]));
         Save("1");
-        Assert.That(BackupCoverage.Of(_rig.State).Select(finding => (finding.Severity, finding.What)), Is.EqualTo(
+        Assert.That(BackupCoverage.Of(_rig.State).Select(finding => (finding.Severity, finding.Summary)), Is.EqualTo(
             [(Severity.Warn, "volume logs has no backup"), (Severity.Warn, "volume data has a backup only in a folder on the same host")]));
         Assert.That(BackupCoverage.WarningsOf(_rig.State, "", ["data"]).Single(), Does.EndWith("swarmnet volume backup --like data logs"));
     }

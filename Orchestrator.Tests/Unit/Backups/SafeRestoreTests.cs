@@ -24,7 +24,7 @@ internal sealed class SafeRestoreTests
     [Test]
     public void The_earlier_data_stays_as_a_stale_copy()
     {
-        _rig.Observe = () => Assert.That(_rig.Data == "today's rows" || _rig.Runs.All(run => run.IsOver)
+        _rig.Observe = () => Assert.That(_rig.Data == "today's rows" || _rig.Runs.All(run => run.IsFinished)
             || _rig.Cluster.Plane.Running(_rig.Db).All(task => task.IsIsolated));
         Assert.That(Load().Note, Does.EndWith("volume reset --node a --copy data data"));
         Assert.That(_rig.CopiesOf("data"), Is.EqualTo("yesterday today's rows"));
@@ -109,7 +109,7 @@ internal sealed class SafeRestoreTests
         _rig.Cluster.Set(NodeState.Down, "a");
 
         var run = LoadEmptyCopy(same => same);
-        Assert.That(run.IsOver);
+        Assert.That(run.IsFinished);
         Assert.That(run.Error, isNewer ? Does.Contain("volume reset --node b --copy data data") : Is.Empty);
     }
 

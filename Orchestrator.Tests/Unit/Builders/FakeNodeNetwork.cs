@@ -21,7 +21,7 @@ internal sealed class FakeNodeNetwork : INodeNetwork
         }
     }
 
-    public ulong InForce
+    public ulong Applied
     {
         get
         {
@@ -49,11 +49,11 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     /// <summary>The most recently published tasks.</summary>
     public ImmutableArray<PublishedTask> Published { get; private set; } = [];
 
-    public void NoteNoSession()
+    public void OnSessionLost()
     {
     }
 
-    public void Take(NetworkSet set)
+    public void Receive(NetworkSet set)
     {
         lock (_lock)
         {

@@ -141,7 +141,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     }
 
     public async Task<ExecResult> ExecuteAsync(
-        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
         await CallAsync($"execute {containerId} {command[^1]}", ct);
         return Answer(command[^1]);
@@ -190,7 +190,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     public Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct) =>
         Task.FromResult(new ContainerStats(0, 0, 0, 0));
 
-    public async Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
+    public async Task ReconcileNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
         await CallAsync("networks", ct);
         KeptNetworks.Enqueue(networks);

@@ -286,7 +286,7 @@ public sealed class CertificateLoopTests : IAsyncDisposable
         foreach (var line in $"ls --format json|inspect {Host} app.test|inspect --pretty {Host}|ca|settings|settings -f json".Split('|'))
             shown.Append(await _rig.OutputAsync($"certificate {line}"));
         var events = new List<string>();
-        for (var next = _rig.Host.State.Events.FirstBehind(EventPlace.Beginning); next is not null; next = _rig.Host.State.Events.FirstBehind(next.Place))
+        for (var next = _rig.Host.State.Events.FirstAfter(EventCursor.Start); next is not null; next = _rig.Host.State.Events.FirstAfter(next.Cursor))
         {
             shown.AppendJoin(' ', next.Attributes.Values);
             if (next.Subject == Host)

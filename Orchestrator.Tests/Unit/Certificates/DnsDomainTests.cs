@@ -118,7 +118,7 @@ public sealed class DnsDomainTests : IAsyncDisposable
         await _rig.OutputAsync($"{Add}domain=Blue.example.com.,provider=a,secret=default/dns --namespace blue");
         await _rig.OutputAsync($"{Add}domain=all.test,provider=a,secret=dns,namespace=*");
         foreach (var mode in new[] { "auto", "acme" })
-            Assert.That(OwnCertificates.Problem(_rig.Host.State, Spec(host, mode, space: space)), refusal is null ? Is.Null : Does.Contain(refusal));
+            Assert.That(UserCertificates.Problem(_rig.Host.State, Spec(host, mode, space: space)), refusal is null ? Is.Null : Does.Contain(refusal));
     }
 
     [Test]

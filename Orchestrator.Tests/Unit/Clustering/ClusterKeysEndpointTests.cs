@@ -35,7 +35,7 @@ public sealed class ClusterKeysEndpointTests
         Assert.That(swarm.Body, Does.Not.Contain("PRIVATE"));
         Assert.That((string?)(await _host.GetAsync("/nodes")).Json[0]!["Description"]!["TLSInfo"]!["CertIssuerPublicKey"],
             Is.Not.EqualTo((string?)swarm.Json["TLSInfo"]!["CertIssuerPublicKey"]));
-        Assert.That(CaDiagnosis.OfRotation(_host.State).Single().What, Does.Contain("waiting for manager1"));
+        Assert.That(CaDiagnosis.OfRotation(_host.State).Single().Summary, Does.Contain("waiting for manager1"));
 
         Assert.That((await UpdateAsync(Rotate)).Status, Is.EqualTo(200), "the same counter requests nothing");
         var second = await UpdateAsync("""{"CAConfig":{"ForceRotate":2}}""");
@@ -46,7 +46,7 @@ public sealed class ClusterKeysEndpointTests
     [Test]
     public async Task An_expiring_CA_is_announced_once_and_resolves_with_its_fix()
     {
-        var (now, announcer) = (TimeProvider.System.GetUtcNow(), new ProblemAnnouncer());
+        var (now, announcer) = (TimeProvider.System.GetUtcNow(), new ProblemDebouncer());
         await AsRotatableAsync(now.AddYears(-20).AddDays(80));
         Assert.That(await AnnounceAsync(), Has.Count.EqualTo(1));
         var fix = _host.State.All(StoredKinds.Problems)["ca/cluster"].Attributes[ProblemEvents.Fix];

@@ -58,7 +58,7 @@ public sealed class ClusterLevelTests
         var manager = new ManagerContext(_store, null!, group, null!, TimeProvider.System, IdSource.Secure) { Stats = null!, Streams = null! };
         var secret = new Secret { Id = new FileId("1"), Name = "db" };
         var refusal = await Assert.ThrowsAsync<ApiException>(
-            () => manager.UntilAcceptedAsync(_ => [Change.Create(secret)], CancellationToken.None));
+            () => manager.CommitAsync(_ => [Change.Create(secret)], CancellationToken.None));
         Assert.That(refusal!.Message, Does.StartWith("secrets are not available yet: manager host2"));
     }
 

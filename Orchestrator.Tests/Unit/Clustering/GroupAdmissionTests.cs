@@ -145,10 +145,10 @@ public sealed class GroupAdmissionTests
     [Test]
     public async Task Only_nodes_with_the_manager_role_can_query_the_group()
     {
-        var group = await Joiner.Client.AskAsync([Founder.Address], default);
+        var group = await Joiner.Client.RequestGroupAsync([Founder.Address], default);
         Assert.That(group.Incarnation, Is.EqualTo(Request.Incarnation));
         await Founder.SetRoleAsync(Joiner.NodeId, NodeRole.Worker);
-        var why = (await Assert.ThrowsAsync<GroupException>(() => Joiner.Client.AskAsync([Founder.Address], default)))!;
+        var why = (await Assert.ThrowsAsync<GroupException>(() => Joiner.Client.RequestGroupAsync([Founder.Address], default)))!;
         Assert.That(why.Failure, Is.EqualTo(GroupFailure.Refused), why.Message);
         Assert.That(why.Message, Does.Contain("has the worker role"));
     }
@@ -179,7 +179,7 @@ public sealed class GroupAdmissionTests
     [Test]
     public async Task A_sixteenth_manager_is_rejected()
     {
-        for (var id = 1; id < ManagerCount.Most; id++)
+        for (var id = 1; id < ManagerCount.Max; id++)
         {
             await Founder.AddRowAsync(new NodeId($"n{id}"));
             var member = new Member(new MemberId((ulong)id + 100), $"n{id}", $"127.0.0.1:{id}", false);
@@ -203,12 +203,12 @@ public sealed class GroupAdmissionTests
     public async Task Without_a_leader_discovery_times_out_and_reports_the_responses()
     {
         var time = new FakeTimeProvider();
-        var client = new GroupClient(Founder.Connector, time) { Chance = new Chance(() => 0) };
-        var silent = (await Assert.ThrowsAsync<GroupException>(() => client.AskAsync([], default)))!;
+        var client = new GroupClient(Founder.Connector, time) { Chance = new Randomness(() => 0) };
+        var silent = (await Assert.ThrowsAsync<GroupException>(() => client.RequestGroupAsync([], default)))!;
         Assert.That(silent.Message, Does.Contain("no other manager"));
-        var search = client.AskAsync(["no address", Joiner.Address], default);
+        var search = client.RequestGroupAsync(["no address", Joiner.Address], default);
         await time.UntilTimerAsync(TimeSpan.FromMilliseconds(100)); // the pause after the first round
-        time.Advance(client.Limit);
+        time.Advance(client.TotalTimeout);
         var why = (await Assert.ThrowsAsync<GroupException>(() => search))!;
         Assert.That(why.Failure, Is.EqualTo(GroupFailure.NoLeader));
         Assert.That(why.Message, Does.Contain("not ready yet"));
@@ -228,8 +228,8 @@ public sealed class GroupAdmissionTests
         await Joiner.StartAsync([]);
         Assert.That(Joiner.Member, Is.EqualTo(member));
         var empty = await GroupStart.PrepareAsync(_directory.Child("new"), Founder.Client, [Founder.Address], IdSource.Secure, default);
-        Assert.That(empty!.First.Members, Is.Empty);
-        Assert.That(empty.First.Incarnation, Is.EqualTo(Founder.Node.Status.Membership.Incarnation));
+        Assert.That(empty!.Initial.Members, Is.Empty);
+        Assert.That(empty.Initial.Incarnation, Is.EqualTo(Founder.Node.Status.Membership.Incarnation));
     }
 
     private ManagerHost Host(NodeRole role)

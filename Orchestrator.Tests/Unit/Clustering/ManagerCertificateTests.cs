@@ -18,7 +18,7 @@ public sealed class ManagerCertificateTests
     private readonly FakeTimeProvider _time = new();
     private TemporaryDirectory _directory = null!;
     private HostContext _context = null!;
-    private ClusterFounder _founder = null!;
+    private ClusterBootstrap _founder = null!;
 
     [SetUp]
     public void SetUp()
@@ -26,7 +26,7 @@ public sealed class ManagerCertificateTests
         _directory = new TemporaryDirectory();
         _context = new HostContext(
             new DaemonOptions { DataDirectory = _directory.Path }, _time, NullLoggerFactory.Instance);
-        _founder = ClusterFounder.Create(new ClusterSpec(), _context);
+        _founder = ClusterBootstrap.Create(new ClusterSpec(), _context);
     }
 
     [TearDown]

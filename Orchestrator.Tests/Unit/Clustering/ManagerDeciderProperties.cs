@@ -26,7 +26,7 @@ public sealed class ManagerDeciderProperties
             if (ManagerDecider.Next(view) is not { } step || step is ManagerStep.Wait)
                 break;
             var next = view.After(step);
-            if (step is not ManagerStep.HandOver)
+            if (step is not ManagerStep.TransferLeadership)
                 Assert.That(next.Membership.IsOneStepFrom(view.Membership), Is.True, $"{step}");
             Assert.That(Margin(next), Is.GreaterThanOrEqualTo(0), $"{step} takes the quorum away");
             Assert.That(next.Membership.Voters(), Is.GreaterThanOrEqualTo(1), $"{step}");
@@ -39,9 +39,9 @@ public sealed class ManagerDeciderProperties
     {
         foreach (var member in view.Membership.Members)
         {
-            if (!member.Votes && view.IsWanted(member) && view.IsReachable(member) && view.CaughtUp.Contains(member.Id))
+            if (!member.Votes && view.IsDesired(member) && view.IsReachable(member) && view.CaughtUp.Contains(member.Id))
                 Assert.That(view.OthersOf(member), Is.Not.Empty, $"{member} should have a vote");
-            if (!view.IsWanted(member))
+            if (!view.IsDesired(member))
                 Assert.That(view.MarginWithout(member), Is.LessThan(0), $"{member} could go");
             if (!view.IsReachable(member) && view.OthersOf(member).Any(view.IsReachable))
                 Assert.That(view.MarginWithout(member), Is.LessThan(0), $"{member} is replaced");

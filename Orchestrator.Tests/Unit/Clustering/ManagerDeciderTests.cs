@@ -45,9 +45,9 @@ public sealed class ManagerDeciderTests
     public void A_removal_that_would_cost_the_quorum_waits_and_says_why()
     {
         var step = ManagerDecider.Next(Voters(1, 2, 3).Away(3).Demoted(2));
-        Assert.That(step, Is.TypeOf<ManagerStep.Wait>().With.Property(nameof(ManagerStep.Wait.Why))
+        Assert.That(step, Is.TypeOf<ManagerStep.Wait>().With.Property(nameof(ManagerStep.Wait.Reason))
             .Contains("node n2 stays a manager for now")
-            .And.Property(nameof(ManagerStep.Wait.Why)).Contains("Bring the unreachable managers back"));
+            .And.Property(nameof(ManagerStep.Wait.Reason)).Contains("Bring the unreachable managers back"));
     }
 
     [Test]
@@ -71,7 +71,7 @@ public sealed class ManagerDeciderTests
     {
         Assert.That(Story(Voters(1).Demoted(1)), Is.EqualTo("wait"));
         Assert.That(Story(Voters(1, 2, 3).Demoted(1, 2, 3)), Is.EqualTo("-2, -3, wait"));
-        Assert.That(((ManagerStep.Wait)ManagerDecider.Next(Voters(1).Demoted(1))!).Why, Does.Contain("last manager"));
+        Assert.That(((ManagerStep.Wait)ManagerDecider.Next(Voters(1).Demoted(1))!).Reason, Does.Contain("last manager"));
     }
 
     [Test]
@@ -102,11 +102,11 @@ public sealed class ManagerDeciderTests
                 .SetItem("n1", ManagerViews.Manager("n1") with { ManagerAddress = "10.0.0.7:2377" }),
         };
         var now = new DateTimeOffset(2026, 5, 1, 0, 0, 0, TimeSpan.Zero);
-        var rows = ManagerRows.Differing(view, now);
+        var rows = ManagerAddresses.Outdated(view, now);
         Assert.That(rows.Select(row => (row.Id.Value, row.ManagerAddress)), Is.EqualTo(new[] { ("n1", "10.0.0.1:2377"), ("w", "") }));
         Assert.That(rows.Select(row => row.Meta.UpdatedAt), Has.All.EqualTo(now));
         var after = view with { Nodes = view.Nodes.SetItems(rows.Select(row => KeyValuePair.Create(row.Id.Value, row))) };
-        Assert.That(ManagerRows.Differing(after, now), Is.Empty);
+        Assert.That(ManagerAddresses.Outdated(after, now), Is.Empty);
     }
 
     [Test]
@@ -118,13 +118,13 @@ public sealed class ManagerDeciderTests
             Membership = view.Membership.WithAddress(view.Self, ""),
             Nodes = view.Nodes.SetItem("n1", ManagerViews.Manager("n1") with { ManagerAddress = "10.0.0.1:2377" }),
         };
-        Assert.That(ManagerRows.Differing(view, default), Is.Empty);
+        Assert.That(ManagerAddresses.Outdated(view, default), Is.Empty);
     }
 
     [Test]
     public void A_node_with_two_members_shows_the_reachable_one()
     {
-        var rows = ManagerRows.Differing(Voters(1, 2, 3).Away(3).WithLearner(4, "n3"), default);
+        var rows = ManagerAddresses.Outdated(Voters(1, 2, 3).Away(3).WithLearner(4, "n3"), default);
         Assert.That(rows.Single(row => row.Id.Value == "n3").ManagerAddress, Is.EqualTo("10.0.0.4:2377"));
     }
 

@@ -46,7 +46,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
 
     public ClusterConnector Connector => ClusterConnector.ForNode(_identity, TimeProvider.System);
 
-    public GroupClient Client => new(Connector, TimeProvider.System) { Limit = TimeSpan.FromSeconds(60) };
+    public GroupClient Client => new(Connector, TimeProvider.System) { TotalTimeout = TimeSpan.FromSeconds(60) };
 
     /// <summary>True when this host has learned that it was removed.</summary>
     public Task<bool> Removed { get; private set; } = Task.FromResult(false);
@@ -56,7 +56,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
     {
         await ListenAsync(port: 0);
         Open(ifNew: null, []);
-        await Node.LeadAsync(_stop.Token);
+        await Node.AwaitLeadershipAsync(_stop.Token);
     }
 
     /// <summary>Joins as a new manager, or restarts as the existing member.</summary>
@@ -143,7 +143,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         identity.Dispose();
     }
 
-    private GroupEntry Open(NewMember? ifNew, string[] known)
+    private GroupJoiner Open(NewMember? ifNew, string[] known)
     {
         Store = new StateStore();
         _transport = new PeerTransport(new PeerContext(Connector, TimeProvider.System, NullLogger.Instance)
@@ -157,14 +157,14 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         });
         _receiver = new PeerReceiver(() => Node.Status, Node.ReceiveAsync, new PeerOptions())
         {
-            Introduced = _transport.Introduce,
+            AddressAnnounced = _transport.AddAddress,
             Connected = _transport.Connect,
-            IsManager = peer => ManagerRecognition.Has(Node.Status, Store.Current, peer.NodeId),
+            IsManager = peer => ManagerRecognition.IsManager(Node.Status, Store.Current, peer.NodeId),
         };
         _admission = new GroupAdmission(Node, Store, Connector, NullLogger.Instance);
-        var entry = new GroupEntry(Node, Client, EndPoint, () => known, NullLogger.Instance);
+        var entry = new GroupJoiner(Node, Client, EndPoint, () => known, NullLogger.Instance);
         _loops = Task.WhenAll(Node.RunAsync(_stop.Token), DecideAsync(_stop.Token));
-        Removed = entry.UntilRemovedAsync(_stop.Token);
+        Removed = entry.RunUntilRemovedAsync(_stop.Token);
         return entry;
     }
 
@@ -172,7 +172,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
     {
         try
         {
-            while (await Node.LeadAsync(ct) is { } leadership)
+            while (await Node.AwaitLeadershipAsync(ct) is { } leadership)
             {
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, leadership.Lost);
                 try

@@ -55,7 +55,7 @@ public sealed class ManagerLossTests
     public void A_demotion_requires_the_remaining_managers_to_be_unchanged()
     {
         var (state, group) = Read("1+ 2+ 3x");
-        var required = ManagerLoss.Decide(state, group, state.Node(new NodeId("m2"))!, force: false);
+        var required = ManagerLoss.Preconditions(state, group, state.Node(new NodeId("m2"))!, force: false);
         Assert.That(required.Select(change => (change.Kind, change.Key)), Is.EqualTo(new[] { (ChangeKind.Require, "m1") }));
     }
 
@@ -64,7 +64,7 @@ public sealed class ManagerLossTests
         var (state, status) = Read(group);
         try
         {
-            _ = ManagerLoss.Decide(state, status, state.Node(new NodeId("m" + gone))!, force);
+            _ = ManagerLoss.Preconditions(state, status, state.Node(new NodeId("m" + gone))!, force);
             return null;
         }
         catch (ApiException refused) when (refused.Status == 400)

@@ -46,6 +46,6 @@ public sealed class ManagerRecognitionTests
             var row = new Node { Id = new NodeId(Other.Node), Spec = new NodeSpec { Role = known } };
             store.Apply(1, RecordSerializer.Serialize(Transaction.Of(Change.Create(row))));
         }
-        return ManagerRecognition.Has(status, store.Current, new NodeId(Other.Node));
+        return ManagerRecognition.IsManager(status, store.Current, new NodeId(Other.Node));
     }
 }

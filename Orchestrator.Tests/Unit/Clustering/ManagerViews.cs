@@ -56,7 +56,7 @@ internal static class ManagerViews
     {
         ManagerStep.Promote promoted => view with { Membership = view.Membership.Promote(promoted.Member.Id) },
         ManagerStep.Remove removed => view with { Membership = view.Membership.Remove(removed.Member.Id) },
-        ManagerStep.HandOver => view with
+        ManagerStep.TransferLeadership => view with
         {
             Self = view.Membership.Members.First(member => member.Votes && view.Reachable.Contains(member.Id)).Id,
             Reachable = view.Reachable.Add(view.Self)
@@ -75,7 +75,7 @@ internal static class ManagerViews
             {
                 ManagerStep.Promote promoted => $"+{promoted.Member.Id}",
                 ManagerStep.Remove removed => $"-{removed.Member.Id}",
-                ManagerStep.HandOver => "hand over",
+                ManagerStep.TransferLeadership => "hand over",
                 _ => "wait",
             });
             if (step is ManagerStep.Wait)

@@ -37,8 +37,8 @@ public sealed class SwarmEndpointTests
     public async Task A_new_cluster_notices_a_lost_host_in_three_seconds(string body)
     {
         Assert.That((await host.PostAsync("/swarm/init", body)).Status, Is.EqualTo(200));
-        Assert.That(SilenceLimits.Of(host.Node.Init!.Spec, nodes: 1), Is.EqualTo(
-            new SilenceLimits(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3))));
+        Assert.That(HeartbeatTimeouts.Of(host.Node.Init!.Spec, nodes: 1), Is.EqualTo(
+            new HeartbeatTimeouts(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3))));
     }
 
     [TestCase("""{"Spec":{"CAConfig":{"SigningCACert":"x"}}}""", 501, "CAConfig: a new cluster creates its own CA")]

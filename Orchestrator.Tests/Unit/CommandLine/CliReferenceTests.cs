@@ -48,7 +48,7 @@ public sealed class CliReferenceTests
 
     [Test]
     public void Every_everyday_command_exists() =>
-        Assert.That(EverydayHelp.Commands.Where(path => Find(path).Entry.Build is null), Is.Empty);
+        Assert.That(CommonHelp.Commands.Where(path => Find(path).Entry.Build is null), Is.Empty);
 
     [Test]
     public void Every_top_level_command_has_a_topic() => Assert.That(

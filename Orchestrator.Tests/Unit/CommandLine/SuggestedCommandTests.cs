@@ -75,7 +75,7 @@ public sealed class SuggestedCommandTests
                     continue;
                 count++;
                 var flags = found.Entry.Build?.Invoke().Options.SelectMany(flag => flag.Aliases.Append(flag.Name));
-                var used = found.Rest.Where(word => Regex.IsMatch(word, "^--[a-z]")).Select(word => word.Split('=')[0]);
+                var used = found.Args.Where(word => Regex.IsMatch(word, "^--[a-z]")).Select(word => word.Split('=')[0]);
                 if (flags is null || used.Except(flags).Except(GlobalOptions.Names).Any())
                     wrong.Add($"{file.Path}: {match.Value}");
             }

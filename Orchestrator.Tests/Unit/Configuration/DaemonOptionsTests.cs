@@ -72,7 +72,7 @@ public sealed class DaemonOptionsTests
     public void Insecure_registries_can_be_configured()
     {
         var registries = Read([], [], """{ "insecure-registries": ["registry.local:5000", "10.0.0.0/8"] }""").InsecureRegistries;
-        Assert.That((registries.Has("registry.local"), registries.Has("10.1.1.1"), registries.Has("docker.io")), Is.EqualTo((true, true, false)));
+        Assert.That((registries.Contains("registry.local"), registries.Contains("10.1.1.1"), registries.Contains("docker.io")), Is.EqualTo((true, true, false)));
     }
 
     [Test]

@@ -18,10 +18,10 @@ public sealed class CanaryWaitTests
             IsCanary = true,
             Nodes = new Dictionary<string, string> { ["n"] = "node" },
             Tasks = [new(1, "n", "running", "running")],
-            Former = [.. oldTasks.Split(' ').Select((state, at) => new ObservedTask(at + 2, "n", state, "running"))],
+            Outdated = [.. oldTasks.Split(' ').Select((state, at) => new ObservedTask(at + 2, "n", state, "running"))],
         };
         var verdict = new ConvergenceTracker(isRollback: false) { AwaitsReplicas = true }
-            .Step(seen, ProgressEvaluator.Evaluate(seen), DateTimeOffset.UnixEpoch);
+            .Evaluate(seen, ProgressEvaluator.Evaluate(seen), DateTimeOffset.UnixEpoch);
         Assert.That(verdict.Kind, Is.EqualTo(isDone ? VerdictKind.Converged : VerdictKind.Waiting));
     }
 }

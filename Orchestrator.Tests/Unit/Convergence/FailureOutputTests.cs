@@ -130,8 +130,8 @@ public sealed class FailureOutputTests
     {
         await CrashAsync("", failures);
         Assert.That(
-            new ServiceProblems(_host.State, _db.Meta.CreatedAt).All().Select(one => (one.Finding.Severity, one.Finding.What))
-                .Where(one => one.What.Contains("crash loop", StringComparison.Ordinal)),
+            new ServiceProblems(_host.State, _db.Meta.CreatedAt).All().Select(one => (one.Finding.Severity, one.Finding.Summary))
+                .Where(one => one.Summary.Contains("crash loop", StringComparison.Ordinal)),
             Is.EqualTo(Enumerable.Repeat((Severity.Warn, "service db is in a crash loop"), findings)));
     }
 

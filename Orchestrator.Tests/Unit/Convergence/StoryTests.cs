@@ -47,7 +47,7 @@ public sealed class StoryTests
         {
             var seen = Read(service, poll);
             var progress = ProgressEvaluator.Evaluate(seen);
-            verdict = tracker.Step(seen, progress, Start + TimeSpan.FromMilliseconds(Milliseconds(poll[0])));
+            verdict = tracker.Evaluate(seen, progress, Start + TimeSpan.FromMilliseconds(Milliseconds(poll[0])));
             printer.Show(seen, progress, verdict);
         }
         output.WriteLine($"=> {verdict!.Kind} {verdict.Message}".TrimEnd());
@@ -96,6 +96,6 @@ public sealed class StoryTests
                     break;
             }
         }
-        return service with { Tasks = tasks, Former = former, Nodes = nodes.ToImmutable() };
+        return service with { Tasks = tasks, Outdated = former, Nodes = nodes.ToImmutable() };
     }
 }

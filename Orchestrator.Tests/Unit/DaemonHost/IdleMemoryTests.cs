@@ -11,17 +11,17 @@ public sealed class IdleMemoryTests
     [TestCase(100, 101, 99, false, TestName = "A_daemon_that_stays_quiet_is_left_alone")]
     public void Memory_is_released_once_after_a_burst(long before, long now, long collected, bool worthIt) =>
         Assert.That(
-            IdleMemory.IsWorthIt(before * Megabyte, now * Megabyte, collected * Megabyte, heap: 0, Light), Is.EqualTo(worthIt));
+            IdleMemory.ShouldCollect(before * Megabyte, now * Megabyte, collected * Megabyte, heap: 0, Light), Is.EqualTo(worthIt));
 
     [TestCase(8, true)]
     [TestCase(500, false)]
     public void A_large_heap_is_collected_less_often(long heap, bool worthIt) =>
-        Assert.That(IdleMemory.IsWorthIt(10 * Megabyte, 10 * Megabyte, collected: 0, heap * Megabyte, Light), Is.EqualTo(worthIt));
+        Assert.That(IdleMemory.ShouldCollect(10 * Megabyte, 10 * Megabyte, collected: 0, heap * Megabyte, Light), Is.EqualTo(worthIt));
 
     [TestCase(10, true)]
     [TestCase(500, false)]
     public void Under_light_load_only_a_small_heap_is_collected(long heap, bool worthIt) =>
-        Assert.That(IdleMemory.IsWorthIt(100 * Megabyte, 115 * Megabyte, collected: 0, heap * Megabyte, Light), Is.EqualTo(worthIt));
+        Assert.That(IdleMemory.ShouldCollect(100 * Megabyte, 115 * Megabyte, collected: 0, heap * Megabyte, Light), Is.EqualTo(worthIt));
 
     [Test]
     public void Only_read_only_pages_that_equal_the_binary_are_unmapped()

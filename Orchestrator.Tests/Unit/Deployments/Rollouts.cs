@@ -10,7 +10,7 @@ internal static class Rollouts
     /// <summary>As if all services had become ready.</summary>
     public static async Task CompleteDeploymentsAsync(this ApiHost host)
     {
-        foreach (var service in host.State.Services.Values.Where(one => one.UpdateStatus is { IsUnderWay: true }))
+        foreach (var service in host.State.Services.Values.Where(one => one.UpdateStatus is { IsInProgress: true }))
         {
             var end = service.UpdateStatus!.State == UpdateState.Updating ? UpdateState.Completed : UpdateState.RollbackCompleted;
             await host.ApplyAsync(Change.Update(service with { UpdateStatus = service.UpdateStatus with { State = end } }));

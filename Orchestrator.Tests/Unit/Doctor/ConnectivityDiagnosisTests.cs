@@ -7,7 +7,7 @@ public sealed class ConnectivityDiagnosisTests
 {
     private static readonly NetworkFacts Healthy = new()
     {
-        DeviceMtu = 1500, TaskMtu = 1450, Ways = [new PeerPath("10.0.0.2", 1450, true), new PeerPath("10.0.0.3", 1450, true)],
+        DeviceMtu = 1500, TaskMtu = 1450, PeerPaths = [new PeerPath("10.0.0.2", 1450, true), new PeerPath("10.0.0.3", 1450, true)],
     };
 
     [Test]
@@ -17,22 +17,22 @@ public sealed class ConnectivityDiagnosisTests
     [Test]
     public void A_closed_port_is_told_with_the_side_that_closes_it()
     {
-        Assert.That(Only(Healthy with { Ways = [new PeerPath("10.0.0.2", 0, true)] }), Is.EqualTo((Severity.Error,
+        Assert.That(Only(Healthy with { PeerPaths = [new PeerPath("10.0.0.2", 0, true)] }), Is.EqualTo((Severity.Error,
             "this host's firewall drops incoming traffic on UDP 4789 from the node at 10.0.0.2")));
-        Assert.That(Only(Healthy with { DataPort = 5000, Ways = [new PeerPath("10.0.0.2", 0, false)] }), Is.EqualTo((Severity.Error,
+        Assert.That(Only(Healthy with { DataPort = 5000, PeerPaths = [new PeerPath("10.0.0.2", 0, false)] }), Is.EqualTo((Severity.Error,
             "the node at 10.0.0.2 does not respond on UDP 5000: no packets from it reach this host")));
     }
 
     [TestCase("10.0.0.2", "allow it: iptables ")]
     [TestCase("fd00::2", "allow it: ip6tables ")]
     public void What_lets_packets_in_is_a_command_for_their_kind(string address, string fix) => Assert.That(
-        ConnectivityDiagnosis.Of(Healthy with { Ways = [new PeerPath(address, 0, true)] }).Single().Fix, Does.StartWith(fix));
+        ConnectivityDiagnosis.Of(Healthy with { PeerPaths = [new PeerPath(address, 0, true)] }).Single().Fix, Does.StartWith(fix));
 
     [Test]
     public void A_way_for_short_packets_is_told_with_the_MTU_that_fits()
     {
-        var finding = ConnectivityDiagnosis.Of(Healthy with { Ways = [new PeerPath("10.0.0.2", 1354, true)] }).Single();
-        Assert.That((finding.Severity, finding.What), Is.EqualTo((Severity.Error,
+        var finding = ConnectivityDiagnosis.Of(Healthy with { PeerPaths = [new PeerPath("10.0.0.2", 1354, true)] }).Single();
+        Assert.That((finding.Severity, finding.Summary), Is.EqualTo((Severity.Error,
             "the path to the node at 10.0.0.2 carries task packets of up to 1354 bytes, but the task MTU is 1450")));
         Assert.That(finding.Fix, Does.EndWith(" mtu 1400"));
     }
@@ -49,7 +49,7 @@ public sealed class ConnectivityDiagnosisTests
     private static (Severity, string) Only(NetworkFacts facts)
     {
         var finding = ConnectivityDiagnosis.Of(facts).Single();
-        Assert.That((finding.Why, finding.Fix), Is.Not.EqualTo(("", "")));
-        return (finding.Severity, finding.What);
+        Assert.That((finding.Detail, finding.Fix), Is.Not.EqualTo(("", "")));
+        return (finding.Severity, finding.Summary);
     }
 }

@@ -36,7 +36,7 @@ public sealed class DiagnosisTests
         Assert.That(findings.Select(finding => finding.Severity), Has.All.EqualTo(Severity.Ok));
         Assert.That(findings.Select(finding => finding.Check), Is.EqualTo((string[])
             ["node", "quorum", "link", "link", "clock", "clock", "flush", "space", "certificate", "engine"]));
-        Assert.That(findings[1].What, Is.EqualTo("3 managers, 3 reachable: 1 may fail"));
+        Assert.That(findings[1].Summary, Is.EqualTo("3 managers, 3 reachable: 1 may fail"));
     }
 
     [Test]
@@ -57,16 +57,16 @@ public sealed class DiagnosisTests
     {
         var group = Healthy.Group! with { Voters = voters, Reachable = reachable, HasLeader = leads };
         var finding = Of(Healthy with { Group = group }, "quorum");
-        Assert.That((finding.Severity, finding.What), Is.EqualTo((severity, what)));
+        Assert.That((finding.Severity, finding.Summary), Is.EqualTo((severity, what)));
     }
 
     [Test]
     public void A_one_way_partition_is_distinguished_from_a_full_one()
     {
-        var oneWay = WithPeer(Peer("10.0.0.2:2377") with { Answer = new PeerAnswer(false, default, default) });
-        Assert.That(Of(oneWay, "link").What, Is.EqualTo("the manager at 10.0.0.2:2377 is reachable, but cannot reach this manager"));
-        var cut = WithPeer(Peer("10.0.0.2:2377") with { IsReachable = false, Problem = "connection refused", Answer = null });
-        Assert.That(Of(cut, "link").What, Is.EqualTo("the manager at 10.0.0.2:2377 is unreachable from this host: connection refused"));
+        var oneWay = WithPeer(Peer("10.0.0.2:2377") with { Probe = new PeerAnswer(false, default, default) });
+        Assert.That(Of(oneWay, "link").Summary, Is.EqualTo("the manager at 10.0.0.2:2377 is reachable, but cannot reach this manager"));
+        var cut = WithPeer(Peer("10.0.0.2:2377") with { IsReachable = false, Problem = "connection refused", Probe = null });
+        Assert.That(Of(cut, "link").Summary, Is.EqualTo("the manager at 10.0.0.2:2377 is unreachable from this host: connection refused"));
         Assert.That((Of(oneWay, "link").Severity, Of(cut, "link").Severity), Is.EqualTo((Severity.Error, Severity.Error)));
     }
 
@@ -77,7 +77,7 @@ public sealed class DiagnosisTests
     public void Clock_skew_is_rated_after_allowing_for_the_round_trip(double ahead, double trip, Severity severity)
     {
         var answer = new PeerAnswer(true, TimeSpan.FromSeconds(ahead), TimeSpan.FromSeconds(trip));
-        Assert.That(Of(WithPeer(Peer("a") with { Answer = answer }), "clock").Severity, Is.EqualTo(severity));
+        Assert.That(Of(WithPeer(Peer("a") with { Probe = answer }), "clock").Severity, Is.EqualTo(severity));
     }
 
     [TestCase(2, Severity.Ok), TestCase(60, Severity.Warn), TestCase(900, Severity.Error)]
@@ -91,7 +91,7 @@ public sealed class DiagnosisTests
     public void A_failed_flush_is_an_error_with_its_reason()
     {
         var finding = Of(Healthy with { Disk = Healthy.Disk with { Flush = null, Error = "fsync failed: EIO" } }, "flush");
-        Assert.That((finding.Severity, finding.What), Is.EqualTo((Severity.Error, "cannot write durably to /data: fsync failed: EIO")));
+        Assert.That((finding.Severity, finding.Summary), Is.EqualTo((Severity.Error, "cannot write durably to /data: fsync failed: EIO")));
     }
 
     [TestCase(50 * GiB, 100 * GiB, Severity.Ok)]
@@ -130,7 +130,7 @@ public sealed class DiagnosisTests
         Assert.That(findings.Select(finding => finding.Severity), Has.None.EqualTo(Severity.Ok));
         Assert.That(findings.Select(finding => finding.Check), Is.EqualTo((string[])
             ["node", "quorum", "log", "link", "flush", "space", "certificate", "engine", "cgroups", "files"]));
-        Assert.That(findings.Select(finding => finding.Why), Has.None.Empty);
+        Assert.That(findings.Select(finding => finding.Detail), Has.None.Empty);
         Assert.That(findings.Select(finding => finding.Fix), Has.None.Empty);
     }
 
@@ -143,6 +143,6 @@ public sealed class DiagnosisTests
     {
         Address = address,
         IsReachable = true,
-        Answer = new PeerAnswer(true, TimeSpan.FromMilliseconds(3), TimeSpan.FromMilliseconds(2)),
+        Probe = new PeerAnswer(true, TimeSpan.FromMilliseconds(3), TimeSpan.FromMilliseconds(2)),
     };
 }

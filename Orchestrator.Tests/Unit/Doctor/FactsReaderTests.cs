@@ -29,7 +29,7 @@ public sealed class FactsReaderTests
         var facts = await ReadAsync(
             _directory.Path, static () => throw new LogException(LogFailure.FlushFailed, "it does not say when a flush fails"));
         var found = Diagnosis.Of(facts).Single(finding => finding.Check == "flush");
-        Assert.That((found.Severity, found.What),
+        Assert.That((found.Severity, found.Summary),
             Is.EqualTo((Severity.Error, $"cannot write durably to {_directory.Path}: it does not say when a flush fails")));
     }
 

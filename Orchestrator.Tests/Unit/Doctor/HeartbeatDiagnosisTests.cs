@@ -11,7 +11,7 @@ public sealed class HeartbeatDiagnosisTests
     {
         var finding = HeartbeatDiagnosis.Of(Cluster(new ClusterSpec())).Single();
         Assert.That(finding.Severity, Is.EqualTo(Severity.Warn));
-        Assert.That(finding.What, Does.StartWith("a failed node is detected after 15 s"));
+        Assert.That(finding.Summary, Does.StartWith("a failed node is detected after 15 s"));
         Assert.That(finding.Fix, Is.EqualTo(
             "swarmnet update --dispatcher-heartbeat 1s, or to keep the current timeout: swarmnet update --down-after 15s"));
     }

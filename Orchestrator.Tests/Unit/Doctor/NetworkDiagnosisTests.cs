@@ -94,7 +94,7 @@ public sealed class NetworkDiagnosisTests
     private (Severity, string)[] Findings() =>
     [
         .. NetworkDiagnosis.Of(store.Current).Concat(NodeProblems.Of(store.Current, new()).Select(one => one.Finding))
-            .Select(finding => (finding.Severity, finding.What)),
+            .Select(finding => (finding.Severity, finding.Summary)),
     ];
 
     private void Start(string pool)

@@ -22,7 +22,7 @@ internal sealed class EngineOutageTests
     public void During_the_grace_period_a_dead_task_only_leaves_the_load_balancer()
     {
         var status = (Stopped with { Duration = TimeSpan.Zero }).StatusOf(Writer(TaskState.Running), isDead: true, Now)!;
-        Assert.That((status.State, status.Serves), Is.EqualTo((TaskState.Running, false)));
+        Assert.That((status.State, status.IsServing), Is.EqualTo((TaskState.Running, false)));
     }
 
     [Test]

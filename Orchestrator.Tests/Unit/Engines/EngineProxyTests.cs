@@ -165,7 +165,7 @@ public sealed class EngineProxyTests
             _context = new ApiContext(Node, _registries);
             _app = WebServer.Create(NullLoggerFactory.Instance, new ApiAuthenticator(_context), kestrel =>
             {
-                WebServer.Limit(kestrel.Limits);
+                WebServer.ApplyLimits(kestrel.Limits);
                 kestrel.ListenUnixSocket(ApiPath, options => options.Use(RawConnection.Middleware(ApiSocketKind.Own, TimeProvider.System)));
             });
             ApiApplication.Map(_app, _context, TimeProvider.System);

@@ -15,9 +15,9 @@ public sealed class EventPatternTests
     {
         var failed = new ClusterEvent
         {
-            Place = EventPlace.Beginning, At = DateTimeOffset.UnixEpoch, Type = "task", Action = "failed", Subject = "t",
+            Cursor = EventCursor.Start, At = DateTimeOffset.UnixEpoch, Type = "task", Action = "failed", Subject = "t",
         };
-        Assert.That(EventPattern.Fits(pattern, failed), Is.EqualTo(fits));
+        Assert.That(EventPattern.Matches(pattern, failed), Is.EqualTo(fits));
         Assert.That(EventPattern.ProblemOf(pattern), Is.Null);
     }
 

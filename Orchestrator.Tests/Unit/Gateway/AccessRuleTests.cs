@@ -11,7 +11,7 @@ public sealed class AccessRuleTests
     [TestCase(null, null, null, null)]
     public void A_removed_login_is_held_and_a_rollback_also_restores_a_changed_one(string? earlier, string? current, string? held, string? restored)
     {
-        Assert.That(LoginAt(AccessRules.Hold(Site(current), Site(earlier)), ""), Is.EqualTo(held));
+        Assert.That(LoginAt(AccessRules.KeepRemoved(Site(current), Site(earlier)), ""), Is.EqualTo(held));
         Assert.That(LoginAt(AccessRules.Restore(Site(current), Site(earlier)), ""), Is.EqualTo(restored));
     }
 
@@ -19,7 +19,7 @@ public sealed class AccessRuleTests
     public void The_login_of_one_path_is_held_only_there()
     {
         var earlier = ScopedOptions.WithItems(Site(null), [new("a.test", "/admin", GatewayOptions.BasicAuth, "admins")]);
-        var held = AccessRules.Hold(Site(null), earlier);
+        var held = AccessRules.KeepRemoved(Site(null), earlier);
         Assert.That((LoginAt(held, "/admin"), LoginAt(held, "")), Is.EqualTo(("admins", (string?)null)));
     }
 

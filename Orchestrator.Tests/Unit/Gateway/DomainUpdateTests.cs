@@ -46,7 +46,7 @@ public sealed class DomainUpdateTests
     public void Running_tasks_on_a_network_are_told_to_detect_their_port_while_it_is_needed()
     {
         var tasks = Start("", OnNetwork);
-        var view = AssignmentDiff.Between(AssignmentView.Nothing, _plane.State, Node, _ => false).Next;
+        var view = AssignmentDiff.Between(AssignmentView.Empty, _plane.State, Node, _ => false).Next;
         foreach (var (labels, mode) in new[] { ("domain=a.test", PortDetection.Reported), ("domain=a.test domain.port=80", PortDetection.Observed) })
         {
             var before = _plane.State;
@@ -65,7 +65,7 @@ public sealed class DomainUpdateTests
         var old = Start("domain=a.test");
         Update("domain=a.test", image: "app:2");
         _plane.Settle();
-        var put = AssignmentDiff.Between(AssignmentView.Nothing, _plane.State, Node, _ => false).Put;
+        var put = AssignmentDiff.Between(AssignmentView.Empty, _plane.State, Node, _ => false).Put;
         Assert.That(put, Has.Length.EqualTo(3));
         foreach (var task in put)
             Assert.That(task.PortDetection, Is.EqualTo(old.Contains(task.TaskId) ? PortDetection.Reported : PortDetection.Required));

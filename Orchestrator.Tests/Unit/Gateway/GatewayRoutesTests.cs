@@ -52,10 +52,10 @@ public sealed class GatewayRoutesTests
         _plane.UpdateService(_web, spec => spec with { Labels = StringMap.Empty });
         var removed = Next()!;
         Assert.That(removed.Services.Single().Http, Is.Null);
-        Assert.That(removed.GoneTasks, Is.Empty);
+        Assert.That(removed.RemovedTasks, Is.Empty);
 
         _plane.UpdateService(_web, spec => spec with { Labels = spec.Labels.Add("team", "web") });
-        Assert.That(Next()!.GoneTasks, Has.Length.EqualTo(1));
+        Assert.That(Next()!.RemovedTasks, Has.Length.EqualTo(1));
     }
 
     [TestCase("handover")]
@@ -105,7 +105,7 @@ public sealed class GatewayRoutesTests
         Assert.That(changed, Has.Property("Services").Empty.And.Property("Certificates").Empty);
 
         _plane.Apply(Change.Delete(_plane.State.Service(_web)!));
-        Assert.That(Next()!.GoneCertificates, Is.EqualTo(["web.test"]));
+        Assert.That(Next()!.RemovedCertificates, Is.EqualTo(["web.test"]));
     }
 
     [Test]
@@ -126,7 +126,7 @@ public sealed class GatewayRoutesTests
         static void AssertWithdrawn(NetworkSet set)
         {
             Assert.That(set.Services.Select(service => service.Http!.Routes.Length), Is.EqualTo([0, 0]));
-            Assert.That(set.GoneCertificates, Is.EqualTo(["web.test"]));
+            Assert.That(set.RemovedCertificates, Is.EqualTo(["web.test"]));
             Assert.That(Encoding.Latin1.GetString(RecordSerializer.Serialize(set)), Does.Not.Contain("secret"));
         }
     }
@@ -205,7 +205,7 @@ public sealed class GatewayRoutesTests
         var (before, node) = (_table, _plane.State.Node(new("idle"))!);
         _table = _table.After(_plane.State, _now);
         var set = _session.Next(_table, node, hasGateway);
-        Assert.That(set is null or { Complete: true } || new RouteImpact(before.Routes, _table).Concerns(node.Id), "the session is woken");
+        Assert.That(set is null or { Complete: true } || new RouteImpact(before.Routes, _table).Affects(node.Id), "the session is woken");
         return set;
     }
 

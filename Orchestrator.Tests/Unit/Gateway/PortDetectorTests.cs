@@ -79,7 +79,7 @@ public sealed class PortDetectorTests
         Assert.That(story.Status.State, Is.EqualTo(TaskState.Starting));
         Assert.That(story.Status.Error, Does.EndWith("listens on 8080, 9090; set --domain-port"));
         Assign(story, PortDetection.Observed);
-        Assert.That(story.Status.Serves, Is.True);
+        Assert.That(story.Status.IsServing, Is.True);
     }
 
     [Test]
@@ -132,7 +132,7 @@ public sealed class PortDetectorTests
         Pass(story, 1);
         Assert.That(story.Status.State, Is.EqualTo(TaskState.Starting));
         Pass(story, 1);
-        Assert.That(story.Status.Serves, Is.True);
+        Assert.That(story.Status.IsServing, Is.True);
     }
 
     [Test]
@@ -145,10 +145,10 @@ public sealed class PortDetectorTests
         Pass(story, 3);
         Restart(story);
         Pass(story, 1);
-        Assert.That((story.Status.Serves, story.Status.IsOnTrial), Is.EqualTo((isChecked, isChecked)));
+        Assert.That((story.Status.IsServing, story.Status.IsOnTrial), Is.EqualTo((isChecked, isChecked)));
 
         Pass(story, 1);
-        Assert.That((story.Status.Serves, story.Status.IsOnTrial), Is.EqualTo((true, false)));
+        Assert.That((story.Status.IsServing, story.Status.IsOnTrial), Is.EqualTo((true, false)));
     }
 
     private static TaskStory Start(PortDetection mode, uint[] exposed, bool listens = true)
@@ -177,7 +177,7 @@ public sealed class PortDetectorTests
     /// <summary>The record comes from disk, and the container from a list, which has no details.</summary>
     private static void Restart(TaskStory story) => story.View = new TaskAndContainer(
         RecordSerializer.Deserialize<TaskRecord>(RecordSerializer.Serialize(story.View.Task)).AfterRestart(),
-        ContainerFinding.Of(new ContainerObservation("c1", story.View.Task.TaskId, ContainerState.Running)));
+        InspectResult.Of(new ContainerObservation("c1", story.View.Task.TaskId, ContainerState.Running)));
 
     private static string Summary(TaskStory story) =>
         $"{story.Status.State} {string.Join(' ', story.Status.Detected?.Listening ?? [])}";

@@ -71,14 +71,14 @@ public sealed class ProxiedRequestTests
         { IsInUse = true };
         story.Run();
         story.Want(TaskState.Shutdown);
-        var (view, seen) = (story.View, (ContainerFinding.Seen)story.View.Seen with { Requests = ["download"] });
+        var (view, seen) = (story.View, (InspectResult.Seen)story.View.Seen with { Requests = ["download"] });
         Assert.That(Next(1), Is.InstanceOf<Step.Drain>());
 
-        view = TaskProgress.Took(view, (Step.Report)Next(7));
+        view = TaskProgress.ApplyReport(view, (Step.Report)Next(7));
         Assert.That(view.Task.Status.AwaitsLongRequest);
         Assert.That(((Step.Drain)Next(59)).OnlyPeers, Is.EqualTo(["download"]));
 
-        view = TaskProgress.Took(view, (Step.Report)Next(60));
+        view = TaskProgress.ApplyReport(view, (Step.Report)Next(60));
         Assert.That(view.Task.Status.AwaitsLongRequest, Is.False);
         Assert.That(((Step.Drain)Next(70)).ExceptPeers, Is.EqualTo(["download"]), "later requests get their own grace period");
 

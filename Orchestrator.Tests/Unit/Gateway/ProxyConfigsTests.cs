@@ -37,15 +37,15 @@ public sealed class ProxyConfigsTests
     public void A_mesh_rule_exists_only_once_the_proxy_knows_the_port()
     {
         var desired = DesiredOf(Mesh, TaskOf("web", 5, node: 1));
-        var known = new MeshDiversion([new MeshTarget("10.0.1.2", 8080)], HasSocketMatch: true);
-        Assert.That(Rules(MeshDiversion.None), Is.EqualTo("dnat ip to 10.0.1.5\ndrop"));
+        var known = new MeshRedirect([new MeshTarget("10.0.1.2", 8080)], HasSocketMatch: true);
+        Assert.That(Rules(MeshRedirect.None), Is.EqualTo("dnat ip to 10.0.1.5\ndrop"));
         Assert.That(Rules(known), Is.EqualTo(
             "tcp dport 8080 ip daddr set 169.254.77.2 tcp dport set 8003 socket transparent 1 dnat ip to 169.254.77.2:8003\n"
             + "ip daddr 169.254.77.2 tcp dport 8003 ip daddr set ct original ip daddr tcp dport set 8080\n"
             + "dnat ip to 10.0.1.5\ndrop"));
         Assert.That(Rules(known with { HasSocketMatch = false }), Does.StartWith("tcp dport 8080 dnat ip to 169.254.77.2:8003\n"));
 
-        string Rules(MeshDiversion mesh) => RouterState.Of(desired.View, desired.Networks, [], hasIpv6: true, mesh).Chains["vip_10.0.1.2"];
+        string Rules(MeshRedirect mesh) => RouterState.Of(desired.View, desired.Networks, [], hasIpv6: true, mesh).Chains["vip_10.0.1.2"];
     }
 
     [Test]
@@ -61,9 +61,9 @@ public sealed class ProxyConfigsTests
         var kept = config.Services.Single();
         Assert.That(kept.VirtualAddresses, Is.EqualTo(["10.0.1.2", "fd00::2"]));
         Assert.That((kept.Tasks.Single().Address, kept.Policy, config.Callers.Single().Name), Is.EqualTo(("10.0.1.7", service.Policy, "job")));
-        Assert.That(ProxyConfigs.DiversionOf(config).Targets, Is.Empty);
+        Assert.That(ProxyConfigs.RedirectOf(config).Targets, Is.Empty);
         Assert.That(ProxyConfigs.NeedsProxy(config), Is.EqualTo(hasDomain));
-        Assert.That(RouterState.Of(view, desired.Networks, [], hasIpv6: true, ProxyConfigs.DiversionOf(before)).Chains["vip_10.0.1.2"],
+        Assert.That(RouterState.Of(view, desired.Networks, [], hasIpv6: true, ProxyConfigs.RedirectOf(before)).Chains["vip_10.0.1.2"],
             Does.Not.Contain("8003"), "the rule goes before the proxy hears of the change");
         Assert.That(ProxyConfigs.Of(desired with { View = view with { Services = view.Services.Clear() } }, config).Services, Is.Empty);
     }
@@ -73,17 +73,17 @@ public sealed class ProxyConfigsTests
     {
         var (old, task) = (TaskOf("web", 5, node: 1), TaskOf("job", 6, node: 1));
         var desired = Joining(DesiredOf(Mesh, old, task), "app");
-        var before = ProxyConfigs.DiversionOf(ProxyConfigs.Of(DesiredOf(Mesh, old)));
-        var reused = ProxyConfigs.DiversionOf(ProxyConfigs.Of(DesiredOf(Mesh, old, TaskOf("other", 6, node: 1))));
+        var before = ProxyConfigs.RedirectOf(ProxyConfigs.Of(DesiredOf(Mesh, old)));
+        var reused = ProxyConfigs.RedirectOf(ProxyConfigs.Of(DesiredOf(Mesh, old, TaskOf("other", 6, node: 1))));
         Assert.That(ProxyConfigs.IsMeshReady(desired, before, task.Id), Is.False);
         Assert.That(ProxyConfigs.IsMeshReady(desired, reused, task.Id), Is.False, "its address belonged to another service");
-        Assert.That(ProxyConfigs.IsMeshReady(desired, ProxyConfigs.DiversionOf(ProxyConfigs.Of(desired)), task.Id));
+        Assert.That(ProxyConfigs.IsMeshReady(desired, ProxyConfigs.RedirectOf(ProxyConfigs.Of(desired)), task.Id));
         Assert.That(ProxyConfigs.IsMeshReady(desired, before with { HasFailed = true }, task.Id));
-        Assert.That(ProxyConfigs.IsMeshReady(Joining(desired, "plain"), MeshDiversion.None, task.Id), "its network has no mesh port");
+        Assert.That(ProxyConfigs.IsMeshReady(Joining(desired, "plain"), MeshRedirect.None, task.Id), "its network has no mesh port");
 
         var unlisted = Joining(DesiredOf(Mesh, old), "app");
         Assert.That(ProxyConfigs.IsMeshReady(unlisted, before, task.Id));
-        Assert.That(ProxyConfigs.IsMeshReady(unlisted, MeshDiversion.None, task.Id), Is.False);
+        Assert.That(ProxyConfigs.IsMeshReady(unlisted, MeshRedirect.None, task.Id), Is.False);
 
         NetworkIntent Joining(NetworkIntent to, string network) => to with
         {

@@ -193,7 +193,7 @@ internal sealed class RouteOptionTests : RouteFixture
             var outcome = await folder.RunAsync("deploy -d --resolve-image never shop");
             Assert.That(outcome.ExitCode, Is.Zero, outcome.Error);
             var http = RowOf("shop_app").Service!.Http!;
-            Assert.That((http.Scopes[1].Policy.BasicAuth, SavedText.Decode(http.Pages.Single().Html.Span)), Is.EqualTo((version + Passwords, version)));
+            Assert.That((http.Scopes[1].Policy.BasicAuth, TextFile.Decode(http.Pages.Single().Html.Span)), Is.EqualTo((version + Passwords, version)));
         }
         Assert.That(ServerOf("shop_app")!.Service, Is.EqualTo(Host.State.ServiceNamed("shop_sso")!.Id));
         Assert.That((await RunAsync("config rm shop_page")).Error, Does.Contain("shop_app"));

@@ -88,7 +88,7 @@ public sealed class SiteUpdateTests
         Assert.That(Standbys(), Has.Length.EqualTo(Math.Min(replicas, 2)).And.SubsetOf(old));
         Assert.That(Serving(), Is.EqualTo(old));
 
-        ChangeStatus(OnTrial()[0], status => status with { StoredTrial = TrialHolder.None });
+        ChangeStatus(OnTrial()[0], status => status with { StoredTrial = TrialKind.None });
         Finish();
         Assert.That((Serving().Length, Serving().Intersect(old).Count(), Standbys().Length), Is.EqualTo((replicas, 0, 0)));
     }
@@ -101,7 +101,7 @@ public sealed class SiteUpdateTests
         StartOnTrial();
         var (before, id) = (_plane.State, OnTrial().Single());
 
-        ChangeStatus(id, status => status with { StoredTrial = TrialHolder.None });
+        ChangeStatus(id, status => status with { StoredTrial = TrialKind.None });
 
         var change = new StateChange(_plane.State, [new ChangedKey(Table.Tasks, id.Value)]);
         Assert.That(new ServiceController().KeysOf(change, before), Does.Contain(_id.Value));
@@ -309,7 +309,7 @@ public sealed class SiteUpdateTests
                 if (task.Desired > TaskState.Complete && !task.Status.State.IsTerminal())
                     _plane.Report(task, TaskState.Shutdown);
                 else if (task is { Desired: TaskState.Running, Status.State: < TaskState.Running })
-                    ChangeStatus(task.Id, status => status with { State = TaskState.Running, StoredTrial = TrialHolder.Standby });
+                    ChangeStatus(task.Id, status => status with { State = TaskState.Running, StoredTrial = TrialKind.Standby });
         }
     }
 
@@ -350,7 +350,7 @@ public sealed class SiteUpdateTests
     private TaskId[] Standbys() => [.. Routes().Tasks.Values.Where(task => task.IsStandby).Select(task => task.Id)];
 
     private AssignmentDelta Assignments(AssignmentView? view = null) =>
-        AssignmentDiff.Between(view ?? AssignmentView.Nothing, _plane.State, Node, _ => false);
+        AssignmentDiff.Between(view ?? AssignmentView.Empty, _plane.State, Node, _ => false);
 
     private TimeSpan? TrialOf(ServiceTask task) => Assignments().Put.Single(one => one.TaskId == task.Id).Trial;
 }

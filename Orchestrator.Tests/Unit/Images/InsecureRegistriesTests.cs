@@ -17,9 +17,9 @@ public sealed class InsecureRegistriesTests
     [TestCase("docker.io", false)]
     [TestCase("localhost.example.com", false)]
     public void Loopback_and_listed_hosts_are_insecure_registries(string host, bool may) =>
-        Assert.That(Named.Has(host), Is.EqualTo(may));
+        Assert.That(Named.Contains(host), Is.EqualTo(may));
 
     [Test]
     public void By_default_only_loopback_is_an_insecure_registry() =>
-        Assert.That((new InsecureRegistries().Has("10.1.2.3"), new InsecureRegistries().Has("127.0.0.1")), Is.EqualTo((false, true)));
+        Assert.That((new InsecureRegistries().Contains("10.1.2.3"), new InsecureRegistries().Contains("127.0.0.1")), Is.EqualTo((false, true)));
 }

@@ -74,7 +74,7 @@ public sealed class PeerImageTests
         var tag = new PeerImage(new("s1"), Image).NameInEngine(space);
         Assert.That(PrivateImages.OwnerOf(tag), Is.EqualTo(owner));
         Assert.That((Unused(Image), Unused("other:1")), Is.EqualTo((0, 1)));
-        var kept = new KeptImages([new() { Image = Image, Service = "web" }]);
+        var kept = new UsedImageIndex([new() { Image = Image, Service = "web" }]);
         Assert.That(kept.UseOf(new JsonObject { ["RepoTags"] = new JsonArray(tag) })?.Service, Is.EqualTo("web"));
 
         int Unused(string needed) => UnusedImages.Find(

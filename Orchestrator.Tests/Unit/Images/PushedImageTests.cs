@@ -154,7 +154,7 @@ public sealed class PushedImageTests
         _plane.Converge();
         Assert.That(_plane.Running(service).Single().Id, Is.EqualTo(running));
         Assert.That(_plane.Wanted(service).Single(task => task.NodeId is null).Status.Error, Does.Contain("disk full on 1 node"));
-        Assert.That(NodeProblems.Of(_plane.State, new()).Single().Finding.What, Is.EqualTo("the disk of node a is full: no space"));
+        Assert.That(NodeProblems.Of(_plane.State, new()).Single().Finding.Summary, Is.EqualTo("the disk of node a is full: no space"));
         ChangeLabels("a", labels => labels.Remove(LabelNames.DiskFull));
         _plane.Converge();
         Assert.That(_plane.Running(service), Has.Length.EqualTo(2));
@@ -263,7 +263,7 @@ public sealed class PushedImageTests
         ChangeLabels("a", labels => labels.Add(LabelNames.DiskFull, "no space"));
         var job = _plane.AddService("job", 0, spec => spec with { Mode = new() { Kind = ModeKind.GlobalJob } });
         _plane.Settle();
-        Assert.That(_plane.Wanted(job).Select(task => task.OnlyNode), Is.EqualTo(new[] { new NodeId("b") }));
+        Assert.That(_plane.Wanted(job).Select(task => task.PinnedNode), Is.EqualTo(new[] { new NodeId("b") }));
     }
 
     [Test]

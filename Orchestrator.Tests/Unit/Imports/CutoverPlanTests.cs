@@ -358,7 +358,7 @@ public sealed class CutoverPlanTests
         clusters.Add("db", "b", Volume("data"));
         clusters.CutOver(CutoverPhase.Stopping, "db");
         var plan = clusters.Plan("db");
-        Assert.That((Bindings(plan), plan.IsUnderWay, plan.Services[0].Record.Running), Is.EqualTo(("data b", true, 1)));
+        Assert.That((Bindings(plan), plan.IsInProgress, plan.Services[0].Record.Running), Is.EqualTo(("data b", true, 1)));
     }
 
     [Test]

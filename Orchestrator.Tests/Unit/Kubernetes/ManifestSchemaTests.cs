@@ -91,7 +91,7 @@ public sealed class ManifestSchemaTests
             var damaged = text.Remove(spot.Index, spot.Length).Insert(spot.Index, value);
             Translated result = null!;
             Assert.That(() => result = Translated.Of(damaged), Throws.Nothing, $"{spot.Value} at {spot.Index} became {value}");
-            Assert.That(result.Problems.Select(problem => problem.Place.Line), Has.All.Positive);
+            Assert.That(result.Problems.Select(problem => problem.Location.Line), Has.All.Positive);
             planned += result.Plan is null ? 0 : 1;
         }
         Assert.That(planned, Is.InRange(5, 145), "the damage must reach both the schema check and the translation");

@@ -28,7 +28,7 @@ public sealed class ControllerWatchTests
     private static string? Received(StateChange change)
     {
         var agenda = new ControllerQueue(new EchoController(), () => 0);
-        agenda.Follow(change, DateTimeOffset.UnixEpoch);
+        agenda.OnChange(change, DateTimeOffset.UnixEpoch);
         return agenda.TakeDue(DateTimeOffset.UnixEpoch).SingleOrDefault();
     }
 

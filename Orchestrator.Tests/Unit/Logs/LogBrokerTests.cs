@@ -47,7 +47,7 @@ public sealed class LogBrokerTests
             Assert.That((await upload.Answer).StatusCode, Is.EqualTo(HttpStatusCode.OK));
         }
         Assert.That(await reading, Is.EquivalentTo(new[] { "a1\n", "a2\n", "b1\n", "b2\n" }));
-        Assert.That(manager.Dispatcher.Logs.OpenParts, Is.Zero);
+        Assert.That(manager.Dispatcher.Logs.PendingCount, Is.Zero);
     }
 
     [Test]
@@ -97,7 +97,7 @@ public sealed class LogBrokerTests
         await lines.DisposeAsync();
         Assert.That((await agent.ReceiveAsync<LogCancel>(ct)).RequestId, Is.EqualTo(request.RequestId));
         Assert.That((await upload.Answer).StatusCode, Is.EqualTo(HttpStatusCode.NotFound));
-        Assert.That(manager.Dispatcher.Logs.OpenParts, Is.Zero);
+        Assert.That(manager.Dispatcher.Logs.PendingCount, Is.Zero);
         upload.BreakOff();
     }
 
@@ -111,7 +111,7 @@ public sealed class LogBrokerTests
         await reader.CancelAsync();
         Assert.That(async () => await reading, Throws.InstanceOf<OperationCanceledException>());
         Assert.That((await agent.ReceiveAsync<LogCancel>(ct)).RequestId, Is.EqualTo(request.RequestId));
-        Assert.That(manager.Dispatcher.Logs.OpenParts, Is.Zero);
+        Assert.That(manager.Dispatcher.Logs.PendingCount, Is.Zero);
         var late = await agent.OpenLogAsync(request.RequestId, ct);
         Assert.That((await late.Answer).StatusCode, Is.EqualTo(HttpStatusCode.NotFound));
         late.BreakOff();
@@ -173,7 +173,7 @@ public sealed class LogBrokerTests
             (await upload.Answer).Dispose();
             upload.BreakOff();
         }
-        Assert.That(manager.Dispatcher.Logs.OpenParts, Is.Zero);
+        Assert.That(manager.Dispatcher.Logs.PendingCount, Is.Zero);
     }
 
     private async Task<List<string>> CollectAsync((NodeIdentity Node, string Task)[] tasks, CancellationToken ct)

@@ -181,7 +181,7 @@ internal sealed class MachinePlannerTests
         new(new SimulatedMachine("h1") { MoreFacts = more }.Facts, DateTimeOffset.FromUnixTimeSeconds(1000));
 
     private static AddPlan Add(string facts, string? advertise = null) =>
-        new AddPlanner([], Binaries, asManagers: false, advertise).Plan("h1", Facts(facts), null, founds: true);
+        new AddPlanner([], Binaries, asManagers: false, advertise).Plan("h1", Facts(facts), null, initsCluster: true);
 
     private static NodeDto Node(string name, string role, bool ready = true) => new SimulatedMachine(name) { Role = role, IsReady = ready }.Node;
 

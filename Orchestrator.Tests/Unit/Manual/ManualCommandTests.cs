@@ -75,8 +75,8 @@ public sealed class ManualCommandTests
         try
         {
             var globals = GlobalOptions.Read(isComplete ? words : [.. words, "MORE"]);
-            var found = CommandFinder.Find(Catalog.Root, globals.Rest);
-            var rest = found.Rest.ToArray();
+            var found = CommandFinder.Find(Catalog.Root, globals.Args);
+            var rest = found.Args.ToArray();
             Command? command = found.Entry.Build?.Invoke();
             IEnumerable<Command> children = found.Depth == 0 ? HostCommands : [];
             while (children.FirstOrDefault(one => one.Name == rest.FirstOrDefault()) is { } child)

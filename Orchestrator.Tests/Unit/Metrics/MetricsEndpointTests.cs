@@ -88,7 +88,7 @@ public sealed class MetricsEndpointTests
     {
         host.Node.Use =
         [
-            new TaskUse(new TaskId("t1"), "web", "web.1.t1", new ContainerStats(1_500_000_000, 4096, 0, 2)
+            new TaskResourceUsage(new TaskId("t1"), "web", "web.1.t1", new ContainerStats(1_500_000_000, 4096, 0, 2)
             {
                 Network = new ByteCounts(10, 20),
             }),

@@ -180,7 +180,7 @@ public sealed class ClusterNamesTests
         if (_session.Next(_routes, _plane.State.Node(new("one"))!) is { } set)
             _view = _view.With(set)!;
         var origin = DnsOrigin.Of(DnsTables.Of(_view, _view.Networks.Values, []), IPAddress.Parse(_client), _ => null);
-        return ClusterResolver.Decide(origin, DnsMessages.Ask(name, type), false, new Chance(() => 0)).Reply is { } reply
+        return ClusterResolver.Decide(origin, DnsMessages.Ask(name, type), false, new Randomness(() => 0)).Reply is { } reply
             ? string.Join(' ', DnsMessages.Read(reply).Records.Select(record => record.Split(' ')[0]))
             : Forwarded;
     }

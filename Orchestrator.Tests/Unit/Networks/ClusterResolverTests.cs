@@ -69,12 +69,12 @@ public sealed class ClusterResolverTests
     {
         var decision = Decide(asker, DnsMessages.Ask(name, DnsMessages.A));
         Assert.That(decision.Reply, Is.Null);
-        Assert.That(decision.Elsewhere!.Name, Is.EqualTo(name));
+        Assert.That(decision.Upstream!.Name, Is.EqualTo(name));
     }
 
     [Test]
     public void NS_SOA_TXT_SRV_and_CAA_queries_for_a_cluster_name_are_forwarded([Values(2, 6, 16, 33, 257)] int type) =>
-        Assert.That(Decide("10.0.1.5", DnsMessages.Ask("api.example.com", type)).Elsewhere, Is.Not.Null);
+        Assert.That(Decide("10.0.1.5", DnsMessages.Ask("api.example.com", type)).Upstream, Is.Not.Null);
 
     [TestCase("10.0.3.5", "example.com", Description = "only on an internal network")]
     [TestCase("10.0.3.5", "secret.of.mine.example.com")]
@@ -107,13 +107,13 @@ public sealed class ClusterResolverTests
     [TestCase("999.1.0.10.in-addr.arpa")]
     [TestCase("x.ip6.arpa")]
     public void An_address_of_nobody_here_is_others_business(string address) =>
-        Assert.That(Decide("10.0.1.6", DnsMessages.Ask(address, DnsMessages.Pointer)).Elsewhere, Is.Not.Null);
+        Assert.That(Decide("10.0.1.6", DnsMessages.Ask(address, DnsMessages.Pointer)).Upstream, Is.Not.Null);
 
     [Test]
     public void Each_task_is_the_first_one_now_and_then()
     {
         var seed = 7u;
-        var chance = new Chance(() => (seed = (seed * 1664525) + 1013904223) / 4294967296.0);
+        var chance = new Randomness(() => (seed = (seed * 1664525) + 1013904223) / 4294967296.0);
         var first = Enumerable.Range(0, 400)
             .Select(_ => DnsMessages.Read(Decide("10.0.1.5", DnsMessages.Ask("tasks.web", DnsMessages.A), chance: chance).Reply!))
             .CountBy(answer => answer.Records[0]).ToDictionary();
@@ -139,15 +139,15 @@ public sealed class ClusterResolverTests
         var update = DnsMessages.Ask("web", DnsMessages.A, flags: 0x2800);
         Assert.That(Decide("10.0.1.5", update).Reply![3] & 15, Is.EqualTo(4));
         Assert.That(Decide("10.0.1.5", DnsMessages.Ask("web", DnsMessages.A)[..^3]).Reply![3] & 15, Is.EqualTo(1));
-        Assert.That(Decide("10.0.1.5", DnsMessages.Ask("web", DnsMessages.A, flags: 0x8180)), Is.EqualTo(default(NamesDecision)));
-        Assert.That(Decide("10.0.1.5", new byte[11]), Is.EqualTo(default(NamesDecision)));
+        Assert.That(Decide("10.0.1.5", DnsMessages.Ask("web", DnsMessages.A, flags: 0x8180)), Is.EqualTo(default(DnsDecision)));
+        Assert.That(Decide("10.0.1.5", new byte[11]), Is.EqualTo(default(DnsDecision)));
     }
 
     [Test]
     public void A_dot_within_a_label_is_no_other_name()
     {
         byte[] asked = [.. DnsMessages.Ask("", DnsMessages.A)[..12], 5, .. "web.1"u8, 0, 0, 1, 0, 1];
-        Assert.That(Decide("10.0.1.5", asked).Elsewhere, Is.Not.Null);
+        Assert.That(Decide("10.0.1.5", asked).Upstream, Is.Not.Null);
     }
 
     [Test]
@@ -162,7 +162,7 @@ public sealed class ClusterResolverTests
 
     private static DnsAnswer Answer(string asker, byte[] message) => DnsMessages.Read(Decide(asker, message).Reply!);
 
-    private static NamesDecision Decide(string asker, byte[] message, bool isStream = false, Chance? chance = null) =>
+    private static DnsDecision Decide(string asker, byte[] message, bool isStream = false, Randomness? chance = null) =>
         ClusterResolver.Decide(
-            DnsOrigin.Of(Table, IPAddress.Parse(asker), _ => null), message, isStream, chance ?? new Chance(() => 0));
+            DnsOrigin.Of(Table, IPAddress.Parse(asker), _ => null), message, isStream, chance ?? new Randomness(() => 0));
 }

@@ -75,35 +75,35 @@ public sealed class DnsForwarderTests
         var second = Server(question => [DnsMessages.Reply(question, 0, "192.0.2.7")]);
         var clock = new FakeTimeProvider();
         var forwarder = Forwarder(clock, silent, second);
-        var first = forwarder.AskAsync(Query, isStream: false, default);
-        await clock.UntilTimerAsync(DnsForwarder.Turn);
-        clock.Advance(DnsForwarder.Turn);
+        var first = forwarder.QueryAsync(Query, isStream: false, default);
+        await clock.UntilTimerAsync(DnsForwarder.StaggerDelay);
+        clock.Advance(DnsForwarder.StaggerDelay);
         await first;
 
         Assert.That(
-            DnsMessages.Read(await forwarder.AskAsync(Query, isStream: false, default)).Records, Has.Count.EqualTo(1),
+            DnsMessages.Read(await forwarder.QueryAsync(Query, isStream: false, default)).Records, Has.Count.EqualTo(1),
             "without any time passing");
     }
 
     [Test]
     public async Task The_first_server_is_preferred_again_after_it_has_recovered()
     {
-        var reason = DnsReply.Failed;
+        var reason = DnsReply.ServFail;
         var first = Server(question => [DnsMessages.Reply(question, Volatile.Read(ref reason))]);
-        var second = Server(question => [DnsMessages.Reply(question, DnsReply.Unknown)]);
+        var second = Server(question => [DnsMessages.Reply(question, DnsReply.NxDomain)]);
         var clock = new FakeTimeProvider();
         var forwarder = Forwarder(clock, first, second);
-        await forwarder.AskAsync(Query, isStream: false, default);
+        await forwarder.QueryAsync(Query, isStream: false, default);
         Volatile.Write(ref reason, 0);
         clock.Advance(DnsForwarder.PreferenceLifetime);
-        Assert.That(DnsMessages.Read(await forwarder.AskAsync(Query, isStream: false, default)).Reason, Is.Zero);
+        Assert.That(DnsMessages.Read(await forwarder.QueryAsync(Query, isStream: false, default)).Reason, Is.Zero);
     }
 
     [Test]
     public async Task A_client_gets_a_failure_within_five_seconds_if_the_server_does_not_respond()
     {
         var clock = new FakeTimeProvider();
-        var answer = Forwarder(clock, Server(_ => [])).AskAsync(Query, isStream: false, default);
+        var answer = Forwarder(clock, Server(_ => [])).QueryAsync(Query, isStream: false, default);
         clock.Advance(TimeSpan.FromSeconds(4.5));
         Assert.That(DnsMessages.Read(await answer).Reason, Is.EqualTo(2));
     }
@@ -119,13 +119,13 @@ public sealed class DnsForwarderTests
             return [DnsMessages.Reply(question, 0, "192.0.2.7")];
         });
         var forwarder = Forwarder(clock, [.. Enumerable.Range(0, silent).Select(_ => Server(_ => [])), slow]);
-        var answer = forwarder.AskAsync(Query, isStream: false, default);
+        var answer = forwarder.QueryAsync(Query, isStream: false, default);
         for (var turn = 0; turn < silent; turn++)
         {
-            await clock.UntilTimerAsync(DnsForwarder.Turn);
-            clock.Advance(DnsForwarder.Turn);
+            await clock.UntilTimerAsync(DnsForwarder.StaggerDelay);
+            clock.Advance(DnsForwarder.StaggerDelay);
         }
-        await clock.UntilTimerAsync(DnsForwarder.Patience);
+        await clock.UntilTimerAsync(DnsForwarder.ServerTimeout);
         clock.Advance(TimeSpan.FromSeconds(3.9));
 
         gate.Set();
@@ -146,7 +146,7 @@ public sealed class DnsForwarderTests
     private async Task<DnsAnswer> AskAsync(string name, params IPEndPoint[] servers)
     {
         var query = DnsQuery.Parse(DnsMessages.Ask(name, DnsMessages.A))!;
-        return DnsMessages.Read(await Forwarder(new FakeTimeProvider(), servers).AskAsync(query, isStream: false, default));
+        return DnsMessages.Read(await Forwarder(new FakeTimeProvider(), servers).QueryAsync(query, isStream: false, default));
     }
 
     private static DnsQuery Query => DnsQuery.Parse(DnsMessages.Ask("example.com", DnsMessages.A))!;
@@ -157,7 +157,7 @@ public sealed class DnsForwarderTests
         File.WriteAllText(path, "");
         var log = new HelperLog(Path.Combine(_directory, "log"), TimeProvider.System);
         var file = new HelperFile<ImmutableArray<IPEndPoint>>(path, [], _ => [.. servers], log);
-        return new DnsForwarder(file, new Chance(() => 0.5), time);
+        return new DnsForwarder(file, new Randomness(() => 0.5), time);
     }
 
     /// <summary>Starts a server that responds to each query with these messages until the test ends.</summary>

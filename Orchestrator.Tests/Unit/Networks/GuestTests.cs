@@ -37,7 +37,7 @@ public sealed class GuestTests : IAsyncDisposable
     private NodeIdentity _managerIdentity = null!;
     private NodeIdentity _identity = null!;
     private ScriptedManager _manager = null!;
-    private GuestDesk _desk = null!;
+    private GuestAttacher _desk = null!;
     private AgentContext _context = null!;
 
     private string SocketPath => Path.Combine(_directory.Path, "network", HelperOptions.GuestFile);
@@ -55,9 +55,9 @@ public sealed class GuestTests : IAsyncDisposable
         {
             Loggers = NullLoggerFactory.Instance, Network = _network,
         };
-        _desk = new GuestDesk(_context, new ManagerRoster([_manager.Address]), _known);
+        _desk = new GuestAttacher(_context, new ManagerRoster([_manager.Address]), _known);
         var server = new GuestServer(_context, _desk, _known);
-        _known.Changed = _ => server.Look();
+        _known.Changed = _ => server.OnNetworksChanged();
         _runtime.Networks["e1"] = new NetworkId("shop");
         _runtime.Networks["e2"] = new NetworkId("tasks-only");
         _runtime.Networks["e3"] = new NetworkId("gone");
@@ -95,7 +95,7 @@ public sealed class GuestTests : IAsyncDisposable
     {
         SetNetworks();
         Assert.That(
-            await _desk.AnswerAsync(new GuestQuestion(Join: "abc", Network: network), default),
+            await _desk.HandleAsync(new GuestQuestion(Join: "abc", Network: network), default),
             Has.Property(nameof(GuestAnswer.Error)).Contains(reason));
         Assert.That(_requests, Is.Empty);
     }
@@ -104,8 +104,8 @@ public sealed class GuestTests : IAsyncDisposable
     public async Task No_detach_request_is_sent_for_a_task()
     {
         SetNetworks("guest");
-        Assert.That(await _desk.AnswerAsync(new GuestQuestion(Leave: "task"), default), Is.EqualTo(new GuestAnswer()));
-        await _desk.AnswerAsync(new GuestQuestion(Leave: "guest"), default);
+        Assert.That(await _desk.HandleAsync(new GuestQuestion(Leave: "task"), default), Is.EqualTo(new GuestAnswer()));
+        await _desk.HandleAsync(new GuestQuestion(Leave: "guest"), default);
         Assert.That(_requests, Is.EqualTo(new[] { "detach guest" }), "an earlier daemon let it in");
     }
 
@@ -166,7 +166,7 @@ public sealed class GuestTests : IAsyncDisposable
     [Test]
     public void There_is_no_socket_before_there_is_a_network_to_join()
     {
-        _known.Take(new NetworkSet { Complete = true, Networks = [Network("tasks-only")] });
+        _known.Apply(new NetworkSet { Complete = true, Networks = [Network("tasks-only")] });
         Assert.That(File.Exists(SocketPath), Is.False);
     }
 
@@ -177,7 +177,7 @@ public sealed class GuestTests : IAsyncDisposable
         {
             Id = new TaskId("new"), Addresses = [new NetworkAddress { Network = new("shop"), Address = "10.0.1.9" }],
         };
-        _known.Take(new NetworkSet { Tasks = [guest, guest with { Id = new TaskId("old"), Name = "solo" }] });
+        _known.Apply(new NetworkSet { Tasks = [guest, guest with { Id = new TaskId("old"), Name = "solo" }] });
         var engine = new FakeAttachments();
         _loops.Add(new GuestNames(_context, _desk, _known).RunAsync(engine, _stop.Token));
         await _clock.UntilTimerAsync(GuestNames.RetryStep);
@@ -196,7 +196,7 @@ public sealed class GuestTests : IAsyncDisposable
         var engine = new FakeAttachments { Names = { ["used01"] = [] } };
         var repair = new AttachmentRepair(_context, _known);
         _loops.Add(repair.RunAsync(engine, _stop.Token));
-        repair.Look();
+        repair.OnNetworksChanged();
         await _clock.UntilTimerAsync(AttachmentRepair.Recheck);
         Assert.That(_network.Released, Is.Empty);
 
@@ -223,7 +223,7 @@ public sealed class GuestTests : IAsyncDisposable
         public Task<bool> RestartFailedAsync(CancellationToken ct) => Task.FromResult(true);
     }
 
-    private void SetNetworks(params string[] guests) => _known.Take(new NetworkSet
+    private void SetNetworks(params string[] guests) => _known.Apply(new NetworkSet
     {
         Complete = true,
         Self = 3,

@@ -12,15 +12,15 @@ public sealed class LocalPortPlanTests
     {
         var tasks = Enumerable.Range(1, 64).Select(number => Task(number, $"10.9.0.{number}")).ToImmutableArray();
         var full = LocalPortPlan.Empty.Next(tasks);
-        Assert.That((full.Ports.Length, full.Unfit.Length), Is.EqualTo((64, 0)));
+        Assert.That((full.Ports.Length, full.Unmapped.Length), Is.EqualTo((64, 0)));
 
         // The new address sorts first, by number and by text, and still does not displace an existing one.
         var more = full.Next([Task(0, "10.1.1.1"), .. tasks, Task(99, "")]);
 
-        Assert.That(more.Unfit.Select(port => $"{port}"), Is.EqualTo(new[] { "tcp/10.1.1.1:9000" }));
+        Assert.That(more.Unmapped.Select(port => $"{port}"), Is.EqualTo(new[] { "tcp/10.1.1.1:9000" }));
         Assert.That(more.Ports.Select(port => $"{port.Key} {port.Entry4}"),
             Is.EqualTo(full.Ports.Select(port => $"{port.Key} {port.Entry4}").Append("tcp/9000 169.254.77.2")));
-        Assert.That(more.Next([Task(0, "10.1.1.1"), .. tasks.Skip(1)]).Unfit, Is.Empty);
+        Assert.That(more.Next([Task(0, "10.1.1.1"), .. tasks.Skip(1)]).Unmapped, Is.Empty);
     }
 
     [Test]

@@ -18,7 +18,7 @@ internal sealed class LoopbackPortTests
             Status = new() { State = TaskState.Running, Ports = [port] },
         };
         var network = new FakeNodeNetwork();
-        new LocalPorts(network, () => [task], () => hasEngine).Look();
+        new LocalPorts(network, () => [task], () => hasEngine).Refresh();
         Assert.That(network.Published.Select(published => published.Ports.Length).ToArray(), Has.Length.EqualTo(reported).And.All.Zero);
     }
 }

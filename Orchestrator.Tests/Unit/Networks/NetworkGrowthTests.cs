@@ -81,7 +81,7 @@ public sealed class NetworkGrowthTests
         var ingress = IngressNetwork.New(StateSnapshot.Empty, plane.State.Cluster!, new NetworkId("new"), plane.Now, node);
         Assert.That(ingress.Network.Subnet, Is.EqualTo("10.1.0.0/24"));
         Assert.That(
-            Orchestrator.Manager.Api.Doctor.NetworkDiagnosis.Of(plane.State).Single().What,
+            Orchestrator.Manager.Api.Doctor.NetworkDiagnosis.Of(plane.State).Single().Summary,
             Is.EqualTo("subnet 10.0.0.0/24 of network ingress overlaps the route to 10.0.0.0/16 on node b"));
     }
 

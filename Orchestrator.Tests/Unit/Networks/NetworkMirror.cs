@@ -32,11 +32,11 @@ internal sealed class NetworkMirror
         Put("service", set.Services, service => service.Id.Value);
         Put("task", set.Tasks, task => task.Id.Value);
         Put("certificate", set.Certificates, certificate => certificate.Host);
-        Remove("certificate", set.GoneCertificates);
-        Remove("node", set.GoneNodes.Select(node => $"{node}"));
-        Remove("network", set.GoneNetworks.Select(network => network.Value));
-        Remove("service", set.GoneServices.Select(service => service.Value));
-        Remove("task", set.GoneTasks.Select(task => task.Value));
+        Remove("certificate", set.RemovedCertificates);
+        Remove("node", set.RemovedNodes.Select(node => $"{node}"));
+        Remove("network", set.RemovedNetworks.Select(network => network.Value));
+        Remove("service", set.RemovedServices.Select(service => service.Value));
+        Remove("task", set.RemovedTasks.Select(task => task.Value));
     }
 
     private void Put<T>(string kind, ImmutableArray<T> put, Func<T, string> keyOf)

@@ -110,7 +110,7 @@ public sealed class NetworkPolicyCommandTests
                 image: app
             """).RunAsync("deploy --detach --resolve-image never shop");
         Assert.That((outcome.ExitCode, outcome.Error), Is.EqualTo((0, "")));
-        Assert.That(LabelDiagnosis.Of(_host.State).Single().What, Does.Contain("shop_db").And.Contain("there is no service reports"));
+        Assert.That(LabelDiagnosis.Of(_host.State).Single().Summary, Does.Contain("shop_db").And.Contain("there is no service reports"));
     }
 
     [TestCase("8080:80", true)]

@@ -281,6 +281,6 @@ public sealed class RouteTableTests
     private string[] Concerned(RouteTable before, RouteTable after)
     {
         var impact = new RouteImpact(before.Routes, after);
-        return [.. plane.State.Nodes.Values.Select(node => node.Id).Where(impact.Concerns).Select(id => id.Value)];
+        return [.. plane.State.Nodes.Values.Select(node => node.Id).Where(impact.Affects).Select(id => id.Value)];
     }
 }

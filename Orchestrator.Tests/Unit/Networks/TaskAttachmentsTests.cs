@@ -8,7 +8,7 @@ public sealed class TaskAttachmentsTests
     public void The_network_with_IPv6_has_the_default_route_on_every_host([Values] bool hasIpv6)
     {
         var task = new TaskNetworks(new TaskId("t"), [On(1), On(2) with { Address6 = "fd00::5" }], null);
-        var gate = TaskAttachments.Of(task, 1450, hasIpv6).Select(text => Attachment.Parse(text)!).Single(join => join.IsGate);
+        var gate = TaskAttachments.Of(task, 1450, hasIpv6).Select(text => Attachment.Parse(text)!).Single(join => join.HasDefaultRoute);
         Assert.That((gate.Network, gate.Address6 is not null), Is.EqualTo((2, hasIpv6)));
     }
 

@@ -42,7 +42,7 @@ internal sealed class TaskNetworkTests
         await rig.UntilAsync(1, TaskState.Running);
         var prepared = rig.Runtime.Prepared[Assignments.Id(1)];
         Assert.That(prepared.HostPorts, Is.Empty);
-        Assert.That(prepared.OwnPorts.Select(port => port.Target), Is.EqualTo(new[] { 80, 81, 90 }));
+        Assert.That(prepared.NetworkPorts.Select(port => port.Target), Is.EqualTo(new[] { 80, 81, 90 }));
         var reported = rig.StatusOf(1)!.Ports;
         Assert.That(reported[0], Is.EqualTo(Published));
         Assert.That(reported[1].Published, Is.GreaterThan(0), "a number was chosen");
@@ -141,7 +141,7 @@ internal sealed class TaskNetworkTests
     [TestCase("0500000A:0050", "01", false)] // a connection
     public void Listening_sockets_are_read_from_the_kernels_table(string local, string state, bool listens) =>
         Assert.That(
-            ListeningPorts.In(
+            ListeningPorts.ListeningIn(
             [
                 "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode",
                 $"   0: {local} 00000000:0000 {state} 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100",

@@ -87,7 +87,7 @@ public sealed class EvictionTests
         var low = Add("low", 2, Needs(2));
         plane.Converge();
         var moved = plane.Running(high)[0];
-        plane.Apply(Change.Update(moved with { Eviction = new Eviction { Reason = "rebalanced", At = plane.Now, Gentle = true } }));
+        plane.Apply(Change.Update(moved with { Eviction = new Eviction { Reason = "rebalanced", At = plane.Now, IsGraceful = true } }));
         Assert.That(EvictedIn(low, rounds: 10, () => plane.RunAgents()), Is.Zero);
     }
 
@@ -249,7 +249,7 @@ public sealed class EvictionTests
         for (var round = 0; round < rounds; round++)
         {
             plane.Settle();
-            evicted.UnionWith(plane.State.TasksOf(id).Values.Where(task => task.Eviction is { Gentle: false }).Select(task => task.Id));
+            evicted.UnionWith(plane.State.TasksOf(id).Values.Where(task => task.Eviction is { IsGraceful: false }).Select(task => task.Id));
             agents();
         }
         return evicted.Count;

@@ -249,7 +249,7 @@ public sealed class GentleEvictionTests
 
     private void Evict(ServiceTask task) => plane.Apply(Change.Update(plane.State.Task(task.Id)! with
     {
-        Eviction = new Eviction { Reason = "rebalanced", At = plane.Now, Gentle = true },
+        Eviction = new Eviction { Reason = "rebalanced", At = plane.Now, IsGraceful = true },
     }));
 
     private ServiceTask Successor(ServiceTask old) =>

@@ -110,9 +110,9 @@ public sealed class NodeEndpointTests
     [Test]
     public async Task A_sixteenth_manager_is_refused_and_one_that_is_there_may_be_changed()
     {
-        await AddManagersAsync([.. Enumerable.Range(2, ManagerCount.Most - 1).Select(i => $"m{i}")]);
+        await AddManagersAsync([.. Enumerable.Range(2, ManagerCount.Max - 1).Select(i => $"m{i}")]);
         var refused = await ChangeRoleAsync(Worker, "manager");
-        Assert.That((refused.Status, refused.Message), Is.EqualTo((400, ManagerCount.TooMany(ManagerCount.Most))));
+        Assert.That((refused.Status, refused.Message), Is.EqualTo((400, ManagerCount.TooMany(ManagerCount.Max))));
         Assert.That((await ChangeRoleAsync("m2", "manager")).Status, Is.EqualTo(200));
     }
 

@@ -230,7 +230,7 @@ internal sealed class OidcTokenTests : IDisposable
 
     [Test]
     public void Long_names_are_bounded_and_stay_distinct() => Assert.That(
-        "ab".Select(last => TokenClaims.Clean(new string('x', 5000) + last)), Is.Unique.And.All.Length.LessThan(210));
+        "ab".Select(last => TokenClaims.Sanitize(new string('x', 5000) + last)), Is.Unique.And.All.Length.LessThan(210));
 
     private static ECDsaSecurityKey NewKey(string id) => new(ECDsa.Create(ECCurve.NamedCurves.nistP256)) { KeyId = id };
 

@@ -20,7 +20,7 @@ public sealed class ProbingTests
         var spec = SpecOf(("swarmnet.live." + way, text));
         Assert.That(OptionRules.Validate(spec), Is.Null);
         var probe = ServiceOptions.Liveness.Read(spec.Labels)!;
-        Assert.That((probe.Way, probe.Target), Is.EqualTo((expected, target)));
+        Assert.That((probe.Kind, probe.Target), Is.EqualTo((expected, target)));
         Assert.That(ServiceOptions.Readiness.Read(spec.Labels), Is.Null);
     }
 
@@ -80,8 +80,8 @@ public sealed class ProbingTests
         {
             Interval = TimeSpan.FromSeconds(10), Timeout = TimeSpan.FromSeconds(5), StartPeriod = TimeSpan.FromSeconds(10), Retries = 3,
         };
-        Assert.That(ServiceOptions.Readiness.Read(labels)!.Times, Is.EqualTo(ready));
-        Assert.That(ServiceOptions.Liveness.Read(labels)!.Times, Is.EqualTo(ready with { StartPeriod = TimeSpan.Zero, Retries = 5 }));
+        Assert.That(ServiceOptions.Readiness.Read(labels)!.Timing, Is.EqualTo(ready));
+        Assert.That(ServiceOptions.Liveness.Read(labels)!.Timing, Is.EqualTo(ready with { StartPeriod = TimeSpan.Zero, Retries = 5 }));
     }
 
     private static ServiceSpec SpecOf(params (string Name, string Text)[] labels) => new()

@@ -87,7 +87,7 @@ public sealed class ServiceOptionsTests
         {
             new("DB") { Network = true, Volumes = true }, new("log") { Volumes = true, ReadOnly = true },
         }));
-        var times = ServiceOptions.Liveness.Read(spec.Labels)!.Times;
+        var times = ServiceOptions.Liveness.Read(spec.Labels)!.Timing;
         Assert.That((times.Interval, times.Retries), Is.EqualTo((TimeSpan.FromMilliseconds(1), 3)));
     }
 

@@ -55,7 +55,7 @@ public sealed class PluginCommandTests
         await SucceedAsync("plugin set demo --unset mode --unset token --call-timeout 5s --on-failure refuse");
         Assert.That(Demo, Is.Null);
         Assert.That(
-            string.Join(' ', _host.State.Events.Behind(EventPlace.Beginning).Where(one => one.Type == "plugin").Select(one => one.Action)),
+            string.Join(' ', _host.State.Events.After(EventCursor.Start).Where(one => one.Type == "plugin").Select(one => one.Action)),
             Is.EqualTo("update enable update disable update"));
     }
 
@@ -123,7 +123,7 @@ public sealed class PluginCommandTests
         Assert.That(nodes.Opened.Select(opened => opened.Node.Value), Does.Not.Contain("old"));
 
         var findings = await PluginDiagnosis.RunAsync(_host.Context, _host.Context.Manager, CancellationToken.None);
-        Assert.That(string.Join('\n', findings.Select(finding => $"{finding.Severity} {finding.What.Split(':')[0]}")), Is.EqualTo("""
+        Assert.That(string.Join('\n', findings.Select(finding => $"{finding.Severity} {finding.Summary.Split(':')[0]}")), Is.EqualTo("""
             Warn plugin demo on node manager1 is starting
             Error plugin sink on node has is failing
             Error plugin sink on node lacks cannot run
@@ -187,7 +187,7 @@ public sealed class PluginCommandTests
     }
 
     private async Task<IEnumerable<string>> DiagnoseAsync() =>
-        (await PluginDiagnosis.RunAsync(_host.Context, _host.Context.Manager, CancellationToken.None)).Select(finding => finding.What);
+        (await PluginDiagnosis.RunAsync(_host.Context, _host.Context.Manager, CancellationToken.None)).Select(finding => finding.Summary);
 
     private Task<CliOutcome> RunAsync(string line) =>
         CliRun.RunAsync(["-H", _host.Address.Replace("http:", "tcp:", StringComparison.Ordinal), .. line.Split(' ')]);

@@ -11,7 +11,7 @@ public sealed class BackoffTests
     [TestCase(1_000_000, 60)]
     public void Delays_double_up_to_the_cap(int failures, int seconds)
     {
-        Assert.That(Backoff.Delay(failures, chance: 0), Is.EqualTo(TimeSpan.FromSeconds(seconds)));
-        Assert.That(Backoff.Delay(failures, chance: 0.999), Is.InRange(TimeSpan.FromSeconds(seconds * 0.75), TimeSpan.FromSeconds(seconds)));
+        Assert.That(Backoff.Delay(failures, random: 0), Is.EqualTo(TimeSpan.FromSeconds(seconds)));
+        Assert.That(Backoff.Delay(failures, random: 0.999), Is.InRange(TimeSpan.FromSeconds(seconds * 0.75), TimeSpan.FromSeconds(seconds)));
     }
 }

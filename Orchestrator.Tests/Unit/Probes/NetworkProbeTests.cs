@@ -118,11 +118,11 @@ internal sealed class NetworkProbeTests
 
     private static async Task<string> AskAsync(TaskProbe probe, IPAddress? address = null)
     {
-        var answer = await new ProbeCall(new FakeRuntime(TimeProvider.System), TimeProvider.System).AskAsync(
+        var answer = await new ProbeRunner(new FakeRuntime(TimeProvider.System), TimeProvider.System).ProbeAsync(
             probe, new ContainerObservation("c1", Assignments.Id(1), ContainerState.Running) { Pid = Environment.ProcessId },
             address ?? IPAddress.Loopback, CancellationToken.None);
-        Assert.That(answer.IsYes, Is.EqualTo(answer.Why.Length == 0), answer.Why);
-        return answer.Why;
+        Assert.That(answer.IsSuccess, Is.EqualTo(answer.Reason.Length == 0), answer.Reason);
+        return answer.Reason;
     }
 
     private static async Task<WebApplication> ServeAsync(RequestDelegate handler, Action<ListenOptions>? configure = null)

@@ -168,7 +168,7 @@ internal sealed class TaskProberTests
         rig.Runtime.Answer = _ => isEngineDown ? throw new RuntimeException(RuntimeFailure.Unavailable, "gone") : Fail;
         await ProbeAsync(rig, 1);
         await Eventually.True("the demotion", () => !rig.StatusOf(1)!.IsPrimary);
-        Assert.That(rig.StatusOf(1)!.Serves, Is.True);
+        Assert.That(rig.StatusOf(1)!.IsServing, Is.True);
     }
 
     [TestCase("ready.tcp=80", 1, 0, ExpectedResult = 200)]

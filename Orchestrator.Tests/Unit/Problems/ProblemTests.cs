@@ -12,7 +12,7 @@ namespace Orchestrator.Tests.Unit.Problems;
 public sealed class ProblemTests
 {
     private readonly ControlPlane _plane = new();
-    private ProblemAnnouncer _announcer = new();
+    private ProblemDebouncer _announcer = new();
     private GroupStatus _group = new();
 
     [SetUp]
@@ -31,8 +31,8 @@ public sealed class ProblemTests
         get
         {
             var events = new List<string>();
-            for (var one = _plane.State.Events.FirstBehind(EventPlace.Beginning); one is not null;
-                one = _plane.State.Events.FirstBehind(one.Place))
+            for (var one = _plane.State.Events.FirstAfter(EventCursor.Start); one is not null;
+                one = _plane.State.Events.FirstAfter(one.Cursor))
                 if (one.Type == ProblemEvents.Type)
                     events.Add($"{one.Action} {one.Subject}");
             return [.. events];
@@ -144,7 +144,7 @@ public sealed class ProblemTests
                 _plane.Report(task, task.Desired > TaskState.Complete ? TaskState.Shutdown : TaskState.Running);
         }
         Assert.That(Events, Is.EqualTo(["open job/report"]));
-        Assert.That(List().Single().Finding.Why, Does.Contain(cause));
+        Assert.That(List().Single().Finding.Detail, Does.Contain(cause));
     }
 
     [Test]
@@ -306,14 +306,14 @@ public sealed class ProblemTests
         Report("n1", 1, 2);
         Report("n2", 2, 3, 1);
         Report("n3", 3);
-        Assert.That(List().Single().Finding.What, Is.EqualTo("tasks on node n2 cannot reach tasks on n1, n3"));
+        Assert.That(List().Single().Finding.Summary, Is.EqualTo("tasks on node n2 cannot reach tasks on n1, n3"));
 
         _plane.SetNodeState("n2", NodeState.Down);
         Assert.That(List().Select(problem => problem.Kind), Is.EqualTo([ProblemKind.Node]));
 
         void Report(string name, int number, params int[] silent) => _plane.ChangeNode(name, node => node with
         {
-            Number = number, Description = node.Description with { Networking = new() { SilentPeers = [.. silent] } },
+            Number = number, Description = node.Description with { Networking = new() { UnreachablePeers = [.. silent] } },
         });
     }
 }

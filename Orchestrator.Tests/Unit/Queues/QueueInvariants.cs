@@ -8,8 +8,8 @@ internal static class QueueInvariants
     /// <summary>The tasks that this transaction preempts for a task of another namespace.</summary>
     public static IEnumerable<(ServiceTask Victim, ServiceTask Claimant)> Reclaimed(StateSnapshot before, StateSnapshot after) =>
         from victim in after.Tasks.Values
-        where victim.Eviction?.For is not null && before.Task(victim.Id) is { Eviction: null }
-        let claimant = after.Task(victim.Eviction!.For!.Value)!
+        where victim.Eviction?.Preemptor is not null && before.Task(victim.Id) is { Eviction: null }
+        let claimant = after.Task(victim.Eviction!.Preemptor!.Value)!
         where after.SpecOf(claimant).Namespace != after.SpecOf(victim).Namespace
         select (victim, claimant);
 
@@ -20,7 +20,7 @@ internal static class QueueInvariants
         {
             if (SettingsOf(after, claimant).Reclaim == ReclaimPolicy.Never || SettingsOf(after, victim).IsProtected)
                 return $"{after.NameOf(victim)} is preempted against the settings";
-            if (victim.OnlyNode is not null || after.SpecOf(victim).Template.Container.Mounts.Any(mount => !mount.ReadOnly))
+            if (victim.PinnedNode is not null || after.SpecOf(victim).Template.Container.Mounts.Any(mount => !mount.ReadOnly))
                 return $"{after.NameOf(victim)} is preempted although it is bound to its node";
             if (claimant.Nomination is not { IsHold: false } nomination || nomination.Node != victim.NodeId)
                 return $"{after.NameOf(claimant)} has no claim on the node of its victim";
@@ -30,7 +30,7 @@ internal static class QueueInvariants
         var sums = after.Tasks.Values.Where(task => task.NodeId is not null && task.Status.State.HoldsResources())
             .SelectMany(task => AmountsOf(after.SpecOf(task)).Select(one => (
                 Key: $"{after.SpecOf(task).Namespace}/{one.Resource}", one.Amount,
-                IsLeaving: task.Desired >= TaskState.Shutdown || task.Eviction?.Gentle == false)))
+                IsLeaving: task.Desired >= TaskState.Shutdown || task.Eviction?.IsGraceful == false)))
             .GroupBy(one => one.Key).OrderBy(same => same.Key, StringComparer.Ordinal)
             .Select(same => KeyValuePair.Create(
                 same.Key, new ReservedAmount(same.Sum(one => one.Amount), same.Where(one => one.IsLeaving).Sum(one => one.Amount))));

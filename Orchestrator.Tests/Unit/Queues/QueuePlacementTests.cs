@@ -11,7 +11,7 @@ public sealed class QueuePlacementTests
 
     private readonly QueueRig _rig = new();
 
-    private ServiceTask[] Preempted => [.. _rig.State.Tasks.Values.Where(task => task.Eviction?.For is not null)];
+    private ServiceTask[] Preempted => [.. _rig.State.Tasks.Values.Where(task => task.Eviction?.Preemptor is not null)];
 
     [TestCase("max=1")]
     [TestCase("affinity=service!=web")]

@@ -200,7 +200,7 @@ public sealed class QueueProperties
         var space = state.SpecOf(victim).Namespace;
         var queue = QueueReport.Of(state).Single(one => one.Name == space);
         var staying = state.Tasks.Values
-            .Where(task => task is { NodeId: not null, Desired: <= TaskState.Complete, Eviction: null or { Gentle: true } }
+            .Where(task => task is { NodeId: not null, Desired: <= TaskState.Complete, Eviction: null or { IsGraceful: true } }
                 && task.Status.State.HoldsResources() && state.SpecOf(task).Namespace == space)
             .SelectMany(task => QueueInvariants.AmountsOf(state.SpecOf(task))).ToLookup(one => one.Resource, one => one.Amount);
         var fairShare = victim.Eviction!.Reason.EndsWith("fair share", StringComparison.Ordinal) ? queue.FairShare - 1e-9 : 0;

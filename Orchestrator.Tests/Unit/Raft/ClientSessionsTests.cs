@@ -69,7 +69,7 @@ public sealed class ClientSessionsTests
         Apply(Envelope(2, "c", client: 1));
         for (var other = 0UL; other < ClientSessions.MaxClients - 1; other++)
             Apply(Envelope(1, $"other {other}", client: 100 + other));
-        var retryOfForgotten = Apply(Envelope(1, "b", client: 2) with { IsRetry = true, Born = 1 });
+        var retryOfForgotten = Apply(Envelope(1, "b", client: 2) with { IsRetry = true, StartIndex = 1 });
         var retryOfKnown = Apply(Envelope(2, "c", client: 1) with { IsRetry = true });
         Assert.That(retryOfForgotten!.Value.Result, Is.Null);
         Assert.That(retryOfKnown!.Value.Result!.Value.Index, Is.EqualTo(3));
@@ -80,7 +80,7 @@ public sealed class ClientSessionsTests
     {
         for (var other = 0UL; other < ClientSessions.MaxClients + 2; other++)
             Apply(Envelope(1, $"other {other}", client: 100 + other));
-        var result = Apply(Envelope(1, "its first copy was lost", client: 5) with { IsRetry = true, Born = _index });
+        var result = Apply(Envelope(1, "its first copy was lost", client: 5) with { IsRetry = true, StartIndex = _index });
         Assert.That(result!.Value.Result!.Value.Accepted, Is.True);
     }
 
@@ -125,11 +125,11 @@ public sealed class ClientSessionsTests
         for (var sequence = 1UL; sequence <= 5; sequence++)
         {
             var envelope = Envelope(sequence, "");
-            Assert.That(sessions.Begin(envelope, sequence).Answer, Is.EqualTo(SessionAnswer.New));
+            Assert.That(sessions.Begin(envelope, sequence).Kind, Is.EqualTo(DedupKind.New));
             sessions.End(envelope, new Applied(sequence, null));
         }
-        Assert.That(sessions.Begin(Envelope(2, ""), 6).Answer, Is.EqualTo(SessionAnswer.Forgotten));
-        Assert.That(sessions.Begin(Envelope(3, ""), 7).Answer, Is.EqualTo(SessionAnswer.Repeated));
+        Assert.That(sessions.Begin(Envelope(2, ""), 6).Kind, Is.EqualTo(DedupKind.Forgotten));
+        Assert.That(sessions.Begin(Envelope(3, ""), 7).Kind, Is.EqualTo(DedupKind.Repeated));
         Assert.That(RecordSerializer.Serialize(sessions.ToImage()), Has.Length.LessThan(100));
     }
 

@@ -13,7 +13,7 @@ public sealed class CommandEnvelopeTests
         var envelope = new CommandEnvelope
         {
             Client = new UInt128(client, ~client),
-            Born = sequence ^ client,
+            StartIndex = sequence ^ client,
             Sequence = sequence,
             LowestOutstanding = sequence / 2,
             IsRetry = retry,

@@ -80,7 +80,7 @@ internal sealed class MemoryNetwork : IAsyncDisposable
         }
 
         // Only recorded: every member with a registered receiver is reachable.
-        public void Follow(Membership membership) => network._followed[self] = membership;
+        public void SetPeers(Membership membership) => network._followed[self] = membership;
 
         public void Send(Message message) => network.Send(message);
 

@@ -27,13 +27,13 @@ public sealed class NewGroupTests
     {
         await MakeMemberOfThreeAsync(Options);
         var before = Stored(Options.Directory);
-        NewGroup.OfMember(Options, Context(new RecordingMachine()), () => Encoding.UTF8.GetBytes("the last"));
+        NewGroup.FromMember(Options, Context(new RecordingMachine()), () => Encoding.UTF8.GetBytes("the last"));
 
         await using var bench = await NodeBench.StartAsync(Options);
         Assert.That(bench.Machine.Commands, Is.EqualTo((string[])[.. Written, "from elsewhere", "the last"]));
         Assert.That((await bench.ProposeAsync("goes on")).Accepted, Is.True);
         var after = bench.Node.Status.Membership;
-        Assert.That(after.Incarnation, Is.Not.EqualTo(before.First.Incarnation));
+        Assert.That(after.Incarnation, Is.Not.EqualTo(before.Initial.Incarnation));
         Assert.That(after.Members, Has.Length.EqualTo(1));
         Assert.That(after.Members[0].Id, Is.EqualTo(bench.Node.Status.Self).And.Not.EqualTo(before.Id));
         Assert.That(after.Members[0].Address, Is.EqualTo("10.0.0.7:2377"));
@@ -45,7 +45,7 @@ public sealed class NewGroupTests
     {
         await MakeMemberOfThreeAsync(Options);
         var before = Stored(Options.Directory);
-        Assert.That(() => NewGroup.OfMember(
+        Assert.That(() => NewGroup.FromMember(
             Options, Context(new RecordingMachine()), () => throw new InvalidOperationException("no")), Throws.InvalidOperationException);
         Assert.That(Stored(Options.Directory), Is.EqualTo(before));
     }
@@ -69,7 +69,7 @@ public sealed class NewGroupTests
                 using var bench = StorageBench.Open(StorageBench.Options(directory) with { Node = Options.Node });
                 var isNew = bench.Storage.Member.Id != old.Id;
                 (sawOld, sawNew) = (sawOld + (isNew ? 0 : 1), sawNew + (isNew ? 1 : 0));
-                Assert.That(bench.Storage.Member.First.Incarnation == old.First.Incarnation, Is.Not.EqualTo(isNew));
+                Assert.That(bench.Storage.Member.Initial.Incarnation == old.Initial.Incarnation, Is.Not.EqualTo(isNew));
                 Assert.That(CommandsIn(bench), Is.EqualTo(
                     (string[])[.. Written, "from elsewhere", .. isNew ? ["the last"] : (string[])[]]), $"{operations}");
                 if (isOver)
@@ -82,7 +82,7 @@ public sealed class NewGroupTests
     [Test]
     public async Task A_group_created_from_a_state_continues_after_its_index()
     {
-        NewGroup.OfState(Options, Context(new RecordingMachine()), 70, Encoding.UTF8.GetBytes("60 early\n70 late"));
+        NewGroup.FromState(Options, Context(new RecordingMachine()), 70, Encoding.UTF8.GetBytes("60 early\n70 late"));
         await using var bench = await NodeBench.StartAsync(Options);
         Assert.That(bench.Machine.Commands, Is.EqualTo((string[])["early", "late"]));
         Assert.That((await bench.ProposeAsync("new")).Index, Is.GreaterThan(70));
@@ -117,7 +117,7 @@ public sealed class NewGroupTests
     {
         try
         {
-            NewGroup.OfMember(
+            NewGroup.FromMember(
                 options, Context(new RecordingMachine()) with { Disk = disk }, () => Encoding.UTF8.GetBytes("the last"));
             return true;
         }
@@ -141,7 +141,7 @@ public sealed class NewGroupTests
     private static StoredMember Stored(string directory)
     {
         using var bench = StorageBench.Open(StorageBench.Options(directory) with { Node = "m1" });
-        return bench.Storage.Member with { First = new Membership { Incarnation = bench.Storage.Member.First.Incarnation } };
+        return bench.Storage.Member with { Initial = new Membership { Incarnation = bench.Storage.Member.Initial.Incarnation } };
     }
 
     private static RaftContext Context(IStateMachine machine) =>

@@ -178,7 +178,7 @@ internal sealed class GroupMember(
     {
         get
         {
-            var leading = Node.LeadAsync(_stop.Token);
+            var leading = Node.AwaitLeadershipAsync(_stop.Token);
             return leading.IsCompletedSuccessfully ? leading.GetAwaiter().GetResult() : null;
         }
     }

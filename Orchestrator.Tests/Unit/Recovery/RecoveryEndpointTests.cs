@@ -27,7 +27,7 @@ public sealed class RecoveryEndpointTests
         using var response = await _host.Client.PostAsync("/swarmnet/v1/backup", body);
         Assert.That((int)response.StatusCode, Is.EqualTo(200));
         await using var file = await response.Content.ReadAsStreamAsync();
-        var content = await BackupFile.ReadAsync(file, "correct horse", RestoreCommand.MostBytes, default);
+        var content = await BackupFile.ReadAsync(file, "correct horse", RestoreCommand.MaxBytes, default);
         var state = RecordSerializer.Deserialize<BackupImage>(content).Restore();
         Assert.That(state.Index, Is.EqualTo(_host.State.Index));
         Assert.That(RecordSerializer.Serialize(StateImage.Of(state)),
@@ -44,7 +44,7 @@ public sealed class RecoveryEndpointTests
         using var body = new StringContent("""{"Passphrase":"correct horse"}""");
         using var response = await _host.Client.PostAsync("/swarmnet/v1/backup?consistency=stale", body);
         await using var file = await response.Content.ReadAsStreamAsync();
-        var content = await BackupFile.ReadAsync(file, "correct horse", RestoreCommand.MostBytes, default);
+        var content = await BackupFile.ReadAsync(file, "correct horse", RestoreCommand.MaxBytes, default);
         Assert.That(RecordSerializer.Deserialize<BackupImage>(content).Restore().Cluster, Is.Not.Null);
     }
 

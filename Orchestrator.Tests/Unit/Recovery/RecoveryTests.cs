@@ -54,7 +54,7 @@ public sealed class RecoveryTests
         var outcome = await CliRun.RunAsync(environment => environment with
         {
             Variable = name => name == "SWARMNET_PASSPHRASE" ? variable : null,
-            AskSecret = _ => lines.TryDequeue(out var line) ? line : null,
+            ReadSecret = _ => lines.TryDequeue(out var line) ? line : null,
         }, ["-H", daemon.Address, "backup", Path.Combine(_directory.FullName, "c.bak")]);
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
         Assert.That(outcome.Error, Does.Contain(text));
@@ -124,11 +124,11 @@ public sealed class RecoveryTests
     {
         var full = new FindingDto { Severity = "error", Check = "space", What = "0 MiB (0 %) are free at /var/lib/swarmnet" };
         var outcome = await CliRun.RunAsync(
-            environment => environment with { ExamineHost = () => Task.FromResult<IReadOnlyList<FindingDto>>([full]) },
+            environment => environment with { CheckHost = () => Task.FromResult<IReadOnlyList<FindingDto>>([full]) },
             ["-H", "unix:///nowhere/d.sock", "doctor"]);
         Assert.That(outcome.Out, Does.Contain("\nERROR  space        0 MiB (0 %) are free at /var/lib/swarmnet\n"));
         var elsewhere = await CliRun.RunAsync(
-            environment => environment with { ExamineHost = () => throw new AssertionException("that is another host") },
+            environment => environment with { CheckHost = () => throw new AssertionException("that is another host") },
             ["-H", "tcp://127.0.0.1:1", "doctor"]);
         Assert.That(elsewhere.Out, Does.StartWith("ERROR  daemon "));
     }

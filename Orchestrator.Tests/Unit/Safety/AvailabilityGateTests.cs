@@ -329,7 +329,7 @@ public sealed class AvailabilityGateTests
             });
     }
 
-    private int Ready(ServiceId id) => Plane.Running(id).Count(task => task.Status.Serves);
+    private int Ready(ServiceId id) => Plane.Running(id).Count(task => task.Status.IsServing);
 
     private void MakeUnready(ServiceTask task) =>
         Plane.Apply(Change.Update(task with { Status = task.Status with { Error = "not ready" } }));

@@ -148,7 +148,7 @@ public sealed class ConstraintChangeTests
         Plane.UpdateService(web, spec => spec, template: true);
         var service = Plane.State.Service(web)!;
         var back = service with { Spec = Revisions.Previous(Plane.State, service)! };
-        Plane.Apply([.. Revisions.Next(Plane.State, service, back, UpdateState.RollbackStarted, Revisions.AskedFor, Plane.Now)]);
+        Plane.Apply([.. Revisions.Next(Plane.State, service, back, UpdateState.RollbackStarted, Revisions.RollbackRequested, Plane.Now)]);
         Assert.That(FewestReady(web), Is.EqualTo(3));
     }
 

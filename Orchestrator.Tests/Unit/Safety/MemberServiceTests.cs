@@ -19,7 +19,7 @@ public sealed class MemberServiceTests
 
     private StateSnapshot State => _cluster.State;
 
-    private int Ready => _members.Count(id => Plane.Running(id).Any(task => task.Status.Serves));
+    private int Ready => _members.Count(id => Plane.Running(id).Any(task => task.Status.IsServing));
 
     [SetUp]
     public void Begin()
@@ -97,7 +97,7 @@ public sealed class MemberServiceTests
         SetError(_members[0], "not ready");
         _cluster.Update(_members[1]);
         Assert.That(UpdateGate.StatusOf(State, State.Service(_members[1])!)!.Message, Does.Contain("db1 is not ready yet"));
-        Plane.Advance(MemberOutages.Patience);
+        Plane.Advance(MemberOutages.MaxWait);
         _cluster.Run();
         Assert.That(StateOf(_members[1]), Is.EqualTo(UpdateState.Completed));
     }
@@ -199,7 +199,7 @@ public sealed class MemberServiceTests
     public void Starts_that_never_become_ready_do_not_prolong_the_wait()
     {
         _cluster.Report(Plane.Running(_members[0]).Single(), TaskState.Complete);
-        for (var minute = 0; minute <= MemberOutages.Patience.TotalMinutes; minute++)
+        for (var minute = 0; minute <= MemberOutages.MaxWait.TotalMinutes; minute++)
         {
             Plane.Settle();
             Plane.Advance(TimeSpan.FromMinutes(1));
@@ -226,7 +226,7 @@ public sealed class MemberServiceTests
     {
         _cluster.Set(Availability.Drain, "a");
         _cluster.Set(Availability.Drain, "b");
-        Plane.Advance(MemberOutages.Patience);
+        Plane.Advance(MemberOutages.MaxWait);
         _cluster.Run();
         Assert.That(Ready, Is.EqualTo(1));
     }

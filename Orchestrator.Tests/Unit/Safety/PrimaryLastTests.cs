@@ -182,7 +182,7 @@ public sealed class PrimaryLastTests
             _cluster.Run(rounds: 1);
             Plane.Settle();
         }
-        var updated = Plane.Running(_db).Where(task => task.Place != primary.Place && task.Revision > primary.Revision);
+        var updated = Plane.Running(_db).Where(task => task.SlotKey != primary.SlotKey && task.Revision > primary.Revision);
         Assert.That(updated.Count(), Is.EqualTo(2));
         AssertCompletes();
     }

@@ -15,7 +15,7 @@ public sealed class PullSecretRollbackTests
         var plane = new VolumeCluster(Formats.Version05).Plane;
         var web = plane.AddService("web", 1, spec => PullingWith(spec, "old"));
         plane.UpdateService(web, spec => PullingWith(spec, updated), template: true);
-        plane.Apply([.. Revisions.Back(plane.State, plane.State.Service(web)!, "failed", plane.Now)]);
+        plane.Apply([.. Revisions.RollBack(plane.State, plane.State.Service(web)!, "failed", plane.Now)]);
         Assert.That(plane.State.Service(web)!.Spec.Labels[WorkloadLabels.PullSecrets], Is.EqualTo(expected));
     }
 

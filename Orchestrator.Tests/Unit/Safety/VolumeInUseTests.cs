@@ -18,7 +18,7 @@ public sealed class VolumeInUseTests
     public void A_service_at_zero_replicas_keeps_its_volume_until_a_reset()
     {
         _cluster.Scale(_cluster.CreateOnA("db", Named("data")), 0);
-        Assert.That(Assert.Throws<BackupRunException>(() => Remove("data"))!.Message, Does.Contain("in use by service db"));
+        Assert.That(Assert.Throws<StorageException>(() => Remove("data"))!.Message, Does.Contain("in use by service db"));
         _cluster.Write("data", writes => writes.Reset());
         Remove("data");
         Assert.That(_cluster.State.Volumes.Values.Single().Removal, Is.Not.Empty);
@@ -28,7 +28,7 @@ public sealed class VolumeInUseTests
     public void Force_deletes_the_volume_of_a_service_that_was_scaled_to_zero()
     {
         var db = _cluster.CreateOnA("db", Named("data"));
-        Assert.Throws<BackupRunException>(() => Remove("data", force: true));
+        Assert.Throws<StorageException>(() => Remove("data", force: true));
         _cluster.Scale(db, 0);
         Remove("data", force: true);
         Assert.That(_cluster.State.Volumes.Values.Single().Removal, Is.Not.Empty);
@@ -46,7 +46,7 @@ public sealed class VolumeInUseTests
             Labels = spec.Labels.Add(label, value),
             Template = spec.Template with { Placement = new() { Constraints = ["node.labels.absent==true"] } },
         });
-        Assert.That(Assert.Throws<BackupRunException>(() => Remove("data", force: true))!.Message, Does.Contain("other"));
+        Assert.That(Assert.Throws<StorageException>(() => Remove("data", force: true))!.Message, Does.Contain("other"));
     }
 
     [TestCase(2, "", "data-1 data-2")]

@@ -153,7 +153,7 @@ public sealed class AffinityTests
     {
         Assert.That(Affinity.TryParse("image==redis@sha256:00", out var affinity, out _));
         Assert.That(affinity!.Topology, Is.Null);
-        Assert.That(affinity.Names(["redis@sha256:00"]));
+        Assert.That(affinity.MatchesAny(["redis@sha256:00"]));
     }
 
     private void AddCache()

@@ -33,7 +33,7 @@ public sealed class ConstraintTests
     [TestCase("region==/a/", "region == /a/", true)]
     [TestCase("kernelversion>=6", "kernelversion >= 6", true)]
     public void Equivalent_constraints_have_the_same_normal_form(string one, string other, bool same) =>
-        Assert.That(Constraint.MeaningOf(one) == Constraint.MeaningOf(other), Is.EqualTo(same));
+        Assert.That(Constraint.Canonicalize(one) == Constraint.Canonicalize(other), Is.EqualTo(same));
 
     [TestCase("node.id==n1ab", true)]
     [TestCase("node.id==N1AB", true)]
@@ -140,7 +140,7 @@ public sealed class ConstraintTests
     [TestCase("region==us", true, false)]
     public void A_tilde_marks_a_soft_constraint(string text, bool holds, bool isSoft)
     {
-        Assert.That((Parse(text).Holds(Node), Parse(text).IsSoft), Is.EqualTo((holds, isSoft)));
+        Assert.That((Parse(text).Matches(Node), Parse(text).IsSoft), Is.EqualTo((holds, isSoft)));
         Assert.That(Parse(text).Text, Is.EqualTo(text));
     }
 
@@ -203,13 +203,13 @@ public sealed class ConstraintTests
         {
             var text = string.Concat(Enumerable.Range(0, chance.Next(24)).Select(_ => letters[chance.Next(letters.Length)]));
             if (Constraint.TryParse(text, out var constraint, out var error))
-                Assert.That(() => constraint.Holds(Node), Throws.Nothing, text);
+                Assert.That(() => constraint.Matches(Node), Throws.Nothing, text);
             else
                 Assert.That(error, Does.Contain("at character"), text);
         }
     }
 
-    private static void Check(string text, bool holds) => Assert.That(Parse(text).Holds(Node), Is.EqualTo(holds));
+    private static void Check(string text, bool holds) => Assert.That(Parse(text).Matches(Node), Is.EqualTo(holds));
 
     private static Constraint Parse(string text) =>
         Constraint.TryParse(text, out var constraint, out var error) ? constraint : throw new AssertionException(error);

@@ -49,7 +49,7 @@ public sealed class ExplanationProperties
             Assert.That(refusing.Detail.Length * refusing.Remedy.Length, Is.Not.Zero);
         if (decision.Placed.FirstOrDefault(placed => placed.Task.Id == firstTask.Id) is { } first)
         {
-            Assert.That(explanation.Best.Take(explanation.Alike).Select(fitting => fitting.Node.Id), Does.Contain(first.Node.Id),
+            Assert.That(explanation.Best.Take(explanation.Tied).Select(fitting => fitting.Node.Id), Does.Contain(first.Node.Id),
                 () => cluster.Describe(revision.ServiceId));
             Assert.That(explanation.Reason, Is.Empty);
             return first;

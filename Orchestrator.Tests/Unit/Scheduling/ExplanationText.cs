@@ -10,7 +10,7 @@ internal static class ExplanationText
     {
         var text = new StringBuilder();
         text.Append($"  {explanation.Strategy.ToString().ToLowerInvariant()}: fits {explanation.Fitting} of {explanation.Nodes}");
-        text.Append(explanation.Alike > 1 ? $", {explanation.Alike} alike\n" : "\n");
+        text.Append(explanation.Tied > 1 ? $", {explanation.Tied} alike\n" : "\n");
         foreach (var (node, score) in explanation.Best)
             text.Append($"    {node.Id}: {(score.Load is { } load ? Of(load) : Of(score))}\n");
         foreach (var refusals in explanation.Refusals)
@@ -26,7 +26,7 @@ internal static class ExplanationText
         $"load {load.Percent:0} %, cpu {load.CpuPercent:0} %, memory {load.MemoryPercent:0} %, network {load.NetworkPercent:0} %, ")
         + $"{load.Replicas} of the service{(load.IsEstimate ? ", estimated" : "")}";
 
-    private static string Of(NodeScore score) => $"{score.Failures} failures, {score.UnmetWishes} unmet, "
+    private static string Of(NodeScore score) => $"{score.Failures} failures, {score.UnmetSoftCount} unmet, "
         + $"branches {(score.TasksInBranches.IsEmpty ? "-" : string.Join('/', score.TasksInBranches))}, {score.TasksOfService} of the service, "
         + FormattableString.Invariant($"{score.ReservedPercent:0.#} %, {score.Tasks} tasks");
 }

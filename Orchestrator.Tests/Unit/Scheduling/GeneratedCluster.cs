@@ -123,7 +123,7 @@ internal sealed class GeneratedCluster
         var spec = state.SpecOf(task);
         var placement = spec.Template.Placement ?? new Placement();
         var ours = TasksOn(state, node, other => other.ServiceId == task.ServiceId && other.Id != task.Id);
-        return placement.Constraints.All(text => Constraint.TryParse(text, out var parsed, out _) && (parsed.IsSoft || parsed.Holds(node)))
+        return placement.Constraints.All(text => Constraint.TryParse(text, out var parsed, out _) && (parsed.IsSoft || parsed.Matches(node)))
             && (placement.MaxReplicasPerNode == 0 || (ulong)ours < placement.MaxReplicasPerNode)
             && TasksOn(state, node, other => other.Id != task.Id && !isGone(other)) < int.Parse(node.Spec.Labels.GetValueOrDefault("swarmnet.slots", "1000"))
             && AffinitiesOf(spec).All(affinity => IsMet(state, task, node, affinity))
@@ -188,7 +188,7 @@ internal sealed class GeneratedCluster
             && other.Grant?.Shared.Any(each => each.TaskId == shared.Id) == true) < limit;
     }
 
-    private static bool IsWanted(ServiceTask task) => task.Desired <= TaskState.Running && task.Eviction is null or { Gentle: true };
+    private static bool IsWanted(ServiceTask task) => task.Desired <= TaskState.Running && task.Eviction is null or { IsGraceful: true };
 
     private static string[] AffinitiesOf(ServiceSpec spec) =>
         spec.Labels.TryGetValue(Affinities, out var text) ? JsonSerializer.Deserialize<string[]>(text)! : [];

@@ -88,7 +88,7 @@ public sealed class NamespaceSchedulingTests
             .Select(task => TaskIsolation.Apply(task, task.Template.Container).Mounts.Single().Source).ToArray();
         Assert.That(mounted, Is.EqualTo(new[] { name, $"swarmnet-ns_blue_{name}", $"swarmnet-ns_red_{name}" }));
         Assert.That(_plane.State.Volumes.Values.Select(volume => volume.EngineName), Is.EquivalentTo(mounted));
-        Assert.That(_plane.State.In("blue").Volumes.Values.Single().PlainName, Is.EqualTo(name));
+        Assert.That(_plane.State.In("blue").Volumes.Values.Single().DisplayName, Is.EqualTo(name));
     }
 
     [TestCase("", "swarmnet-ns_red_data")]
@@ -153,7 +153,7 @@ public sealed class NamespaceSchedulingTests
         _plane.Advance(TimeSpan.FromMinutes(1));
         _plane.Converge();
         Assert.That(_plane.Wanted(id).Single().Status.Error, Does.EndWith("swarmnet volume reset data --namespace blue"));
-        Assert.That(EngineVolumes.MissingText(VolumeReference.To(_plane.State.Volumes.Values.Single()), new("one"), found: null),
+        Assert.That(EngineVolumes.MissingMessage(VolumeReference.To(_plane.State.Volumes.Values.Single()), new("one"), found: null),
             Does.Contain("reset --node one data --namespace blue;").And.EndWith("reset data --namespace blue"));
     }
 
@@ -207,7 +207,7 @@ public sealed class NamespaceSchedulingTests
     }
 
     private Assignment AssignmentOf(ServiceId service, bool isOlderAgent = false) => AssignmentDiff
-        .Between(AssignmentView.Nothing, _plane.State, new NodeId("one"), _ => false, isOlderAgent).Put.Single(task => task.ServiceId == service);
+        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, isOlderAgent).Put.Single(task => task.ServiceId == service);
 
     private static Func<ServiceSpec, ServiceSpec> Labelled(string label, string value) =>
         spec => spec with { Labels = spec.Labels.Add(label, value) };

@@ -174,7 +174,7 @@ public sealed class PodSchedulingTests
     public void The_views_of_a_single_container_allocate_nothing()
     {
         var template = new TaskTemplate { Container = new() { Image = "app", Mounts = [Data] }, Resources = Reserving(1) };
-        bool Read() => template.HasMounts() && !template.NamesFiles() && template.AllMounts().Length == 1
+        bool Read() => template.HasMounts() && !template.UsesFiles() && template.AllMounts().Length == 1
             && template.AllSecrets().IsEmpty && template.TotalReservations() is not null && PodFeatures.FirstOf(template) is null;
         Assert.That(Read(), Is.True);
         var before = GC.GetAllocatedBytesForCurrentThread();
@@ -203,5 +203,5 @@ public sealed class PodSchedulingTests
     });
 
     private Assignment AssignmentOf(bool lacksPods = false) => AssignmentDiff
-        .Between(AssignmentView.Nothing, _plane.State, new NodeId("one"), _ => false, lacksPods: lacksPods).Put.Single();
+        .Between(AssignmentView.Empty, _plane.State, new NodeId("one"), _ => false, lacksPods: lacksPods).Put.Single();
 }

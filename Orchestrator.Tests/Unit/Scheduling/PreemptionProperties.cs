@@ -75,7 +75,7 @@ public sealed class PreemptionProperties
         && (shared == name || (state.ServiceNamed(shared) is { } other && Needs(state, other.Spec, name, depth + 1)));
 
     private static IEnumerable<TaskId> Leaving(StateSnapshot state) => state.Tasks.Values
-        .Where(task => task.Desired > TaskState.Complete || task.Eviction is { Gentle: false }).Select(task => task.Id);
+        .Where(task => task.Desired > TaskState.Complete || task.Eviction is { IsGraceful: false }).Select(task => task.Id);
 
     private static int LevelOf(StateSnapshot state, ServiceTask task) => Priority.Of(state, task).Level;
 }

@@ -33,7 +33,7 @@ public sealed class RebalanceEndpointTests
         Assert.That((string)move["Task"]!, Is.EqualTo(marked.Id.Value));
         Assert.That((string)move["Service"]! + (string)move["From"]! + (string)move["To"]!, Is.EqualTo("webmanager1node2"));
         Assert.That((string)move["Why"]!, Is.EqualTo("3 of its tasks on manager1, 0 on node2"));
-        Assert.That((marked.Eviction!.Gentle, marked.Eviction.Reason), Is.EqualTo((true, "rebalanced: 3 of its tasks on manager1, 0 on node2")));
+        Assert.That((marked.Eviction!.IsGraceful, marked.Eviction.Reason), Is.EqualTo((true, "rebalanced: 3 of its tasks on manager1, 0 on node2")));
         var shown = (await _host.GetAsync($"/tasks/{marked.Id}")).Json;
         Assert.That((string)shown["Status"]!["Err"]!, Does.StartWith("rebalanced: "));
         var again = (await _host.PostAsync(Path, "{}")).Json;

@@ -79,7 +79,7 @@ public sealed class RebalancerTests
         plane.AddNode("b");
         plane.Apply([.. Rebalancer.Begin(Plan(plane, most: 2, web).Moves, plane.Now)]);
         var next = PlanAll(plane, most: 3);
-        Assert.That((next.UnderWay, next.Moves.Length), Is.EqualTo((2, 1)));
+        Assert.That((next.InProgress, next.Moves.Length), Is.EqualTo((2, 1)));
         Assert.That(next.Moves[0].Service.Spec.Name, Is.EqualTo("api"));
         Assert.That(next.LeftAlone.Single().Why, Is.EqualTo("some tasks are being moved"));
         Assert.That(PlanAll(plane, most: 2).Moves, Is.Empty);

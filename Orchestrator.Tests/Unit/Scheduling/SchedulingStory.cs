@@ -204,7 +204,7 @@ internal sealed class SchedulingStory
     private void PrintStatus(ServiceId id)
     {
         foreach (var task in _plane.Wanted(id))
-            _output.Append($"  {task.Slot}: {task.Status.State.Word()} ({task.Status.Message})\n".Replace(" ()", ""));
+            _output.Append($"  {task.Slot}: {task.Status.State.Name()} ({task.Status.Message})\n".Replace(" ()", ""));
     }
 
     private void Rebalance(string[] words)

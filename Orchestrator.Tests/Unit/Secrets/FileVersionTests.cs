@@ -49,7 +49,7 @@ public sealed class FileVersionTests
     {
         plane.AddVersion("db");
         var web = Add("web");
-        plane.UpdateService(web, spec => ServiceFiles.With(spec, one => one with { IsPinned = true }));
+        plane.UpdateService(web, spec => ServiceFiles.MapReferences(spec, one => one with { IsPinned = true }));
         Assert.That((plane.State.Service(web)!.Revision, plane.State.Service(web)!.TemplateRevision), Is.EqualTo((2, 1)));
         plane.AddVersion("db");
         Assert.That(VersionOf(web), Is.EqualTo(1));

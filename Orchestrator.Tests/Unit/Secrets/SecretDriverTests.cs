@@ -80,7 +80,7 @@ internal sealed class SecretDriverTests : RouteFixture
         foreach (var flag in (string[])["--domain-basic-auth", "--domain-certificate"])
             Assert.That(await RefusalAsync(Create("web", $"--domain a.test {flag} db")), Does.Contain("only to tasks"));
         Assert.That(() => RepositorySecrets.Resolve(Host.State, "", new BackupRepository { Location = "/backups", PasswordSecret = "db" }),
-            Throws.TypeOf<BackupRunException>().With.Message.Contains("only to tasks"));
+            Throws.TypeOf<StorageException>().With.Message.Contains("only to tasks"));
 
         await CreateSecretAsync("users", Passwords);
         await SucceedAsync(Create("web", "--domain a.test --domain-basic-auth users"));

@@ -79,9 +79,9 @@ public sealed class SessionSecretsTests
     {
         AddTask("a", AddService("db"));
         Assert.That(new SessionFiles([]).Next(_plane.State, Here), Is.Empty);
-        Assert.That(new SessionFiles([]).Next(_plane.State, Here, knowsDrivers: true).Single().Put.Single().Driver, Is.EqualTo("vault"));
+        Assert.That(new SessionFiles([]).Next(_plane.State, Here, hasDrivers: true).Single().Put.Single().Driver, Is.EqualTo("vault"));
         Assert.That(
-            AssignmentDiff.Between(AssignmentView.Nothing, _plane.State, Here, _ => false, lacksDrivers: true).Put.Single().Desired,
+            AssignmentDiff.Between(AssignmentView.Empty, _plane.State, Here, _ => false, lacksDrivers: true).Put.Single().Desired,
             Is.EqualTo(TaskState.Shutdown));
     }
 

@@ -74,13 +74,13 @@ public sealed class TaskFileStoreTests
     {
         var container = Container([File("db", "db")], []);
         var failure = Assert.Throws<RuntimeException>(() => _store.Prepare(container, Task))!;
-        Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.Pending));
         Assert.That(failure.Message, Is.EqualTo("waiting for a manager to send secret db"));
         Send("db", "x");
-        Assert.That(_store.Sent, Is.EqualTo(new[] { new FileId("db") }));
+        Assert.That(_store.ReceivedIds, Is.EqualTo(new[] { new FileId("db") }));
         _store.Prepare(container, Task);
-        _store.Take(new TaskFileSet { Removed = [new FileId("db")] });
-        Assert.That(_store.Sent, Is.Empty);
+        _store.Apply(new TaskFileSet { Removed = [new FileId("db")] });
+        Assert.That(_store.ReceivedIds, Is.Empty);
         Assert.That(_store.Prepare(container, Task)!.Files.Select(file => System.IO.File.ReadAllText(file.Path)),
             Is.EqualTo(new[] { "x" }), "its own task keeps it, also for another daemon");
     }
@@ -93,7 +93,7 @@ public sealed class TaskFileStoreTests
             _store.Prepare(Container([File("db", "db")], []), Task with { TaskId = Assignments.Id(number) });
         _store.Remove(Assignments.Id(1));
         _store.Remove(Assignments.Id(1));
-        _store.KeepOnly([Assignments.Id(2)]);
+        _store.RemoveAllExcept([Assignments.Id(2)]);
         Assert.That(Directory.EnumerateFileSystemEntries(_root).Select(Path.GetFileName),
             Is.EqualTo(new[] { Assignments.Id(2).Value }));
         _store.Remove(Assignments.Id(2));
@@ -107,12 +107,12 @@ public sealed class TaskFileStoreTests
         Assert.That(store.IsAvailable, Is.False);
         Assert.That(store.Prepare(Container([], []), Task), Is.Null);
         store.Remove(Task.TaskId);
-        store.KeepOnly([]);
+        store.RemoveAllExcept([]);
         Assert.That(() => store.Prepare(Container([File("db", "db")], []), Task),
             Throws.TypeOf<RuntimeException>().With.Message.Contains("mount a tmpfs at /run"));
     }
 
-    private void Send(string id, string text, bool isTemplate = false) => _store.Take(new TaskFileSet
+    private void Send(string id, string text, bool isTemplate = false) => _store.Apply(new TaskFileSet
     {
         Put = [new TaskFileContent { Id = new FileId(id), Data = Encoding.UTF8.GetBytes(text), IsTemplate = isTemplate }],
     });

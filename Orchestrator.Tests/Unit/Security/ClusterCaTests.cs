@@ -86,7 +86,7 @@ public sealed class ClusterCaTests
         client.DefaultRequestVersion = new Version(2, 0);
         var failure = await Assert.CatchAsync<HttpRequestException>(
             async () => await client.PostAsync(AddressOf(app), new StringContent(token.Reveal()), ct));
-        Assert.That(PeerException.In(failure)!.Problem, Is.EqualTo(PeerProblem.WrongCluster));
+        Assert.That(PeerException.FindIn(failure)!.Problem, Is.EqualTo(PeerProblem.WrongCluster));
         Assert.That(requests, Is.EqualTo(new[] { "GET /swarmnet/v1/ca" }));
     }
 

@@ -32,9 +32,9 @@ public sealed class DiskSealTests
     {
         File.WriteAllText(Files[0] + ".tmp", Canary);
         var seal = Start();
-        seal.Follow(() => _first);
+        seal.ApplyKey(() => _first);
         Assert.That(Readable(), Is.Empty);
-        seal.Follow(() => _second);
+        seal.ApplyKey(() => _second);
 
         var restarted = Start();
         Assert.That(restarted.IsLocked);
@@ -45,7 +45,7 @@ public sealed class DiskSealTests
         restarted.LogKeyReplaced();
         Assert.That(Start().NeedsNewLogKey, Is.False);
 
-        restarted.Follow(() => "");
+        restarted.ApplyKey(() => "");
         Assert.That(Readable(), Is.EquivalentTo(Files));
         Assert.That(File.Exists(KeyFile), Is.False);
     }
@@ -57,12 +57,12 @@ public sealed class DiskSealTests
     {
         var (before, after) = change switch { "enable" => ("", _first), "rotate" => (_first, _second), _ => (_first, "") };
         var seal = Start();
-        seal.Follow(() => before);
+        seal.ApplyKey(() => before);
         var obstacle = Directory.CreateDirectory(Path.Combine(_root, stopAt + ".tmp"));
         if (change == "rotate" && stopAt != "autolock")
-            seal.Follow(() => after); // it replaces the key file only
+            seal.ApplyKey(() => after); // it replaces the key file only
         else
-            Assert.Catch(() => seal.Follow(() => after));
+            Assert.Catch(() => seal.ApplyKey(() => after));
         obstacle.Delete();
 
         var restarted = Start();
@@ -71,14 +71,14 @@ public sealed class DiskSealTests
         Assert.That(key.Length == 0 || restarted.TryUnlock(UnlockKeys.Parse(key)!));
         Assert.That(Files.Select(restarted.ReadText), Has.All.EqualTo(Canary));
         Assert.That(Readable(), Has.Length.EqualTo(key.Length == 0 ? 2 : 0), "unlocking completes the conversion");
-        restarted.Follow(() => after);
+        restarted.ApplyKey(() => after);
         Assert.That(Readable(), Has.Length.EqualTo(after.Length == 0 ? 2 : 0));
     }
 
     [Test]
     public void Damage_to_any_byte_of_the_key_file_is_reported_as_damage()
     {
-        Start().Follow(() => _first);
+        Start().ApplyKey(() => _first);
         var intact = File.ReadAllBytes(KeyFile);
         for (var at = 0; at < intact.Length; at++)
         {
@@ -92,7 +92,7 @@ public sealed class DiskSealTests
     [Test]
     public void A_locked_host_that_leaves_deletes_the_encrypted_files()
     {
-        Start().Follow(() => _first);
+        Start().ApplyKey(() => _first);
         var locked = Start();
         locked.Remove();
         Assert.That(locked.IsLocked, Is.False);
@@ -106,7 +106,7 @@ public sealed class DiskSealTests
         var seal = Start();
         using var stored = WebCertificate.SelfSigned(Files[0], "host", TimeProvider.System, NullLogger.Instance, seal);
         var fingerprint = stored.Fingerprint;
-        seal.Follow(() => _first);
+        seal.ApplyKey(() => _first);
         Assert.That(File.ReadAllText(Files[0]), Does.Not.Contain("PRIVATE KEY"));
 
         var locked = Start();

@@ -14,12 +14,12 @@ public sealed class SigningSecretTests
         Is.EqualTo("v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="));
 
     [Test]
-    public void A_new_secret_is_valid() => Assert.That(SigningSecret.IsOne(SigningSecret.New(IdSource.Secure)));
+    public void A_new_secret_is_valid() => Assert.That(SigningSecret.IsValid(SigningSecret.Create(IdSource.Secure)));
 
     [TestCase("")]
     [TestCase("whsec_")]
     [TestCase("whsec_dG9vIHNob3J0")]
     [TestCase("whsec_not base64, but long enough for one")]
     [TestCase("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")]
-    public void A_malformed_secret_is_invalid(string text) => Assert.That(SigningSecret.IsOne(text), Is.False);
+    public void A_malformed_secret_is_invalid(string text) => Assert.That(SigningSecret.IsValid(text), Is.False);
 }

@@ -160,7 +160,7 @@ public sealed class ServiceAccountTests
 
     private static SessionTokens Issuer() => new(FakeNode.Id, _ => ["tcp://10.0.0.1:2376"]);
 
-    private bool Accepts(string token, DateTimeOffset now) => ServiceAccountTokens.CheckOf(token)?.Invoke(_host.State, now) is not null;
+    private bool Accepts(string token, DateTimeOffset now) => ServiceAccountTokens.CreateCheck(token)?.Invoke(_host.State, now) is not null;
 
     private async Task RotateAsync() => Assert.That(
         (await CliRun.RunAsync("-H", _host.Address.Replace("http", "tcp", StringComparison.Ordinal), "access", "ca", "--rotate", "--force")).ExitCode, Is.Zero);

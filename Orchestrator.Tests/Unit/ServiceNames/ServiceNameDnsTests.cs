@@ -156,8 +156,8 @@ public sealed class ServiceNameDnsTests
     {
         AddName("db", spec => spec with { ExternalName = "db.example.com" });
         var decision = Decide("db", DnsMessages.A);
-        Assert.That(decision.Elsewhere!.Name, Is.EqualTo("db.example.com"));
-        var (alias, question) = (decision.Alias!, decision.Elsewhere.Message.ToArray());
+        Assert.That(decision.Upstream!.Name, Is.EqualTo("db.example.com"));
+        var (alias, question) = (decision.Alias!, decision.Upstream.Message.ToArray());
         Assert.That(Text(alias.Complete(DnsMessages.Reply(question, 0, "192.0.2.7"))), Is.EqualTo("db.example.com, db.example.com 192.0.2.7"));
         Assert.That(Text(alias.Complete(DnsMessages.Reply(question, 3))), Is.EqualTo(Unknown));
         Prop.ForAll<byte[], byte>((tail, cut) =>
@@ -231,14 +231,14 @@ public sealed class ServiceNameDnsTests
         var reason => $"reason {reason}",
     };
 
-    private NamesDecision Decide(string name, int type)
+    private DnsDecision Decide(string name, int type)
     {
         _routes = _routes.After(_plane.State);
         if (_session.Next(_routes, _plane.State.Node(new("one"))!) is { } set)
-            _view = NetworkView.Empty.With(_view.With(set)!.Whole())!;
+            _view = NetworkView.Empty.With(_view.With(set)!.ToCompleteSet())!;
         using var file = new MemoryStream(
             JsonSerializer.SerializeToUtf8Bytes(DnsTables.Of(_view, _view.Networks.Values, []), NameTableJson.Default.DnsTable));
         var origin = DnsOrigin.Of(DnsTable.Read(file), IPAddress.Parse(_client), _ => null);
-        return ClusterResolver.Decide(origin, DnsMessages.Ask(name, type), false, new Chance(() => 0));
+        return ClusterResolver.Decide(origin, DnsMessages.Ask(name, type), false, new Randomness(() => 0));
     }
 }

@@ -17,7 +17,7 @@ public sealed class ServiceNameMeshTests
     public void Only_the_share_of_the_tasks_with_a_mesh_port_goes_to_the_proxy()
     {
         var desired = DesiredOf("a", "plain");
-        var mesh = ProxyConfigs.DiversionOf(ProxyConfigs.Of(desired));
+        var mesh = ProxyConfigs.RedirectOf(ProxyConfigs.Of(desired));
         Assert.That(RouterState.Of(desired.View, desired.Networks, [], hasIpv6: true, mesh).Chains["vip_10.0.1.200"], Does.StartWith("""
             meta nfproto ipv4 tcp dport 80 numgen inc mod 3 < 2 tcp dport 80 dnat ip to 169.254.77.2:8003
             meta nfproto ipv4 meta l4proto tcp th dport 80 dnat ip to numgen inc mod 1 map { 0 : 10.0.1.13 . 8080 }
@@ -36,7 +36,7 @@ public sealed class ServiceNameMeshTests
     public void Open_connections_keep_their_service_after_the_name_has_left_the_mesh()
     {
         var config = ProxyConfigs.Of(DesiredOf("plain"), ProxyConfigs.Of(DesiredOf("a")));
-        Assert.That(ProxyConfigs.DiversionOf(config).Targets, Does.Not.Contain(new MeshTarget("10.0.1.200", 80)));
+        Assert.That(ProxyConfigs.RedirectOf(config).Targets, Does.Not.Contain(new MeshTarget("10.0.1.200", 80)));
         Assert.That(ProxyTable.Empty.Next(config, TimeProvider.System).ByAlias[IPEndPoint.Parse("10.0.1.200:80")].Alias.IsFormer);
     }
 

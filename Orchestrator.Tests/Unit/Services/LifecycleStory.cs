@@ -67,7 +67,7 @@ internal sealed class LifecycleStory
             case ["rollback", var name]: RollBack(Id(name)); break;
             case ["promote", var name]: _plane.Apply(Revisions.Promoted(_plane.State.Service(Id(name))!, _plane.Now)); break;
             case ["abort", var name]:
-                _plane.Apply([.. Revisions.Back(_plane.State, _plane.State.Service(Id(name))!, Revisions.AskedFor, _plane.Now)]);
+                _plane.Apply([.. Revisions.RollBack(_plane.State, _plane.State.Service(Id(name))!, Revisions.RollbackRequested, _plane.Now)]);
                 break;
             case ["remove", var name]: _plane.Apply(Change.Delete(_plane.State.Service(Id(name))!)); break;
             case ["kill", var name]: Kill(name); break;
@@ -85,7 +85,7 @@ internal sealed class LifecycleStory
     }
 
     private ServiceSpec Applied((string Key, string Value)[] settings, ServiceSpec spec) =>
-        ServiceFiles.With(settings.Aggregate(spec, LifecycleSettings.Apply), secret =>
+        ServiceFiles.MapReferences(settings.Aggregate(spec, LifecycleSettings.Apply), secret =>
             secret.Id.Value == secret.Name ? secret with { Id = _plane.State.SecretNamed(secret.Name)!.Id } : secret);
 
     private void ChangeNode(string name, (string Key, string Value)[] settings)
@@ -112,7 +112,7 @@ internal sealed class LifecycleStory
             _output.Append(CultureInfo.InvariantCulture, $"  there is no way back for {service.Spec.Name}\n");
         else
             _plane.Apply([.. Revisions.Next(_plane.State, service, service with { Spec = before },
-                UpdateState.RollbackStarted, Revisions.AskedFor, _plane.Now)]);
+                UpdateState.RollbackStarted, Revisions.RollbackRequested, _plane.Now)]);
     }
 
     private void Reboot(NodeId node)
@@ -222,9 +222,9 @@ internal sealed class LifecycleStory
                 Note($"{service.Key}/{run.Number}", $"{service.Spec.Name} run {run.Number} {run.Outcome}"
                     + (run.Message.Length > 0 ? $": {run.Message}" : ""), "");
         }
-        foreach (var task in _plane.State.Tasks.Values.OrderBy(task => task.Slot).ThenBy(task => task.OnlyNode?.Value).ThenBy(task => task.Meta.CreatedAt))
+        foreach (var task in _plane.State.Tasks.Values.OrderBy(task => task.Slot).ThenBy(task => task.PinnedNode?.Value).ThenBy(task => task.Meta.CreatedAt))
             if (Describe(task) is { Length: > 0 } words)
-                Note(task.Key, words, NameOf(task) + (task.NodeId is { } node && task.OnlyNode is null ? $" on {node}" : ""));
+                Note(task.Key, words, NameOf(task) + (task.NodeId is { } node && task.PinnedNode is null ? $" on {node}" : ""));
         foreach (var group in events.GroupBy(line => line.What, line => line.Who))
             _output.Append(CultureInfo.InvariantCulture, $"  {(_plane.Now - _began).TotalSeconds:0.###}s {group.Key}")
                 .Append(group.First().Length > 0 ? $": {string.Join(", ", group)}" : "").Append('\n');
@@ -262,7 +262,7 @@ internal sealed class LifecycleStory
     {
         foreach (var task in _plane.State.TasksOf(id).Values.OrderBy(task => task.Run).ThenBy(NameOf, StringComparer.Ordinal)
             .ThenByDescending(task => task.Meta.CreatedAt))
-            _output.Append($"  {NameOf(task)} {Restarts.DesiredOf(_plane.State, task).Word()}: {task.Status.State.Word()}")
+            _output.Append($"  {NameOf(task)} {Restarts.DesiredOf(_plane.State, task).Name()}: {task.Status.State.Name()}")
                 .Append(ProblemOf(task) is { Length: > 0 } problem ? $" ({problem})\n" : "\n");
     }
 

@@ -377,7 +377,7 @@ public sealed class ServiceEndpointTests
         Assert.That(await RunningAsync(), Is.EqualTo(1));
         var moved = await host.AddTaskAsync(service, 2, TaskState.Running, FakeNode.Id.Value);
         Assert.That(await RunningAsync(), Is.EqualTo(2));
-        await host.ApplyAsync(Change.Update(moved with { Eviction = new Eviction { Reason = "rebalancing", Gentle = true } }));
+        await host.ApplyAsync(Change.Update(moved with { Eviction = new Eviction { Reason = "rebalancing", IsGraceful = true } }));
         await host.AddTaskAsync(service, 2, TaskState.Running, FakeNode.Id.Value);
         Assert.That(await RunningAsync(), Is.EqualTo(2), "the one that takes over runs beside it for a moment");
 

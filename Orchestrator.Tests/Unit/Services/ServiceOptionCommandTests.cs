@@ -54,7 +54,7 @@ public sealed class ServiceOptionCommandTests
         var cluster = _host.State.Cluster!;
         var labels = StringMap.Empty.Add("swarmnet.overcomit", "1").Add("swarmnet.volume-failover", "true");
         await _host.ApplyAsync(Change.Update(cluster with { Spec = cluster.Spec with { Labels = labels } }));
-        Assert.That(string.Join('\n', LabelDiagnosis.Of(_host.State).Select(finding => finding.What)), Is.EqualTo(
+        Assert.That(string.Join('\n', LabelDiagnosis.Of(_host.State).Select(finding => finding.Summary)), Is.EqualTo(
             "unknown cluster label swarmnet.overcomit has no effect. Did you mean swarmnet.overcommit?\n" + Warning));
     }
 

@@ -58,7 +58,7 @@ public sealed class SpecRoundTripTests
         var spec = SampleValue.Of<NodeSpec>();
         var json = new NodeSpecDto
         {
-            Name = spec.Name, Labels = spec.Labels, Role = spec.Role.Word(), Availability = spec.Availability.Word(),
+            Name = spec.Name, Labels = spec.Labels, Role = spec.Role.Name(), Availability = spec.Availability.Name(),
         };
         Assert.That(RecordSerializer.Serialize(NodeMapper.Read(json)), Is.EqualTo(RecordSerializer.Serialize(spec)));
     }

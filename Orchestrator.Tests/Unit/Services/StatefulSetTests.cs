@@ -30,7 +30,7 @@ internal sealed class StatefulSetTests
               template: { metadata: { labels: { app: a } }, spec: { containers: [{ name: m, image: app }] } }
             """).Service("app"));
         Assert.That(ServiceOptions.Exclusive.Of(spec), Is.EqualTo(isExclusive));
-        Assert.That(Exclusiveness.IsRequested(spec), Is.EqualTo(isExclusive));
+        Assert.That(ExclusiveServices.IsRequested(spec), Is.EqualTo(isExclusive));
     }
 
     [TestCase(Formats.DataSafety, false, Released)]
@@ -79,7 +79,7 @@ internal sealed class StatefulSetTests
     public void A_running_pod_loses_its_fence_when_the_last_manager_is_upgraded()
     {
         var (cluster, task) = Deploy(Formats.DataSafety - 1, Released);
-        var view = AssignmentDiff.Between(AssignmentView.Nothing, cluster.State, task.NodeId!.Value, _ => false).Next;
+        var view = AssignmentDiff.Between(AssignmentView.Empty, cluster.State, task.NodeId!.Value, _ => false).Next;
         cluster.Plane.Propose(new Transaction { Format = Formats.DataSafety });
         var sent = AssignmentDiff.Between(view, cluster.State, task.NodeId.Value, _ => false).Put;
         Assert.That(sent.Select(one => ServiceOptions.Exclusive.Read(one.ServiceLabels)), Is.EqualTo([false]));

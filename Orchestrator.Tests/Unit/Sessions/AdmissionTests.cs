@@ -282,11 +282,11 @@ public sealed class AdmissionTests
     [Test]
     public async Task A_sixteenth_manager_is_rejected_but_a_worker_can_join(CancellationToken ct)
     {
-        var nodes = Enumerable.Range(0, ManagerCount.Most)
+        var nodes = Enumerable.Range(0, ManagerCount.Max)
             .Select(_ => manager.AddNode(row => row with { Spec = row.Spec with { Role = NodeRole.Manager } })).ToArray();
         await RefusedAsync(
             request => request with { Token = manager.Cluster.ManagerToken }, HttpStatusCode.Conflict,
-            ManagerCount.TooMany(ManagerCount.Most), ct);
+            ManagerCount.TooMany(ManagerCount.Max), ct);
         using var key = new KeyAndRequest();
         Assert.That((await JoinAsync(Request(key), ct)).StatusCode, Is.EqualTo(HttpStatusCode.OK));
         foreach (var node in nodes)

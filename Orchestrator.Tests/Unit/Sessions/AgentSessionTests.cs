@@ -21,10 +21,10 @@ public sealed class AgentSessionTests
     public async Task Repeated_nudges_are_coalesced()
     {
         var session = new NodeSession(Node, since: 0);
-        session.Nudge();
-        session.Nudge();
-        await session.NudgedAsync(CancellationToken.None);
-        Assert.That(session.NudgedAsync(new CancellationToken(true)).IsCanceled);
+        session.Wake();
+        session.Wake();
+        await session.WaitForWakeAsync(CancellationToken.None);
+        Assert.That(session.WaitForWakeAsync(new CancellationToken(true)).IsCanceled);
     }
 
     [Test]

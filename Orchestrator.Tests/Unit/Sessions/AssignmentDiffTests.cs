@@ -39,9 +39,9 @@ public sealed class AssignmentDiffTests
         Add("b", TaskState.Failed);
         Add("c", TaskState.Pending);
         Add("d", TaskState.Running, "elsewhere");
-        var delta = Diff(AssignmentView.Nothing);
+        var delta = Diff(AssignmentView.Empty);
         Assert.That(delta.Put.Select(put => put.TaskId.Value), Is.EqualTo(new[] { "a", "b" }));
-        Assert.That(delta.Put[1].Known.State, Is.EqualTo(TaskState.Failed));
+        Assert.That(delta.Put[1].StoredStatus.State, Is.EqualTo(TaskState.Failed));
         Assert.That(delta.Removed, Is.Empty);
     }
 
@@ -49,7 +49,7 @@ public sealed class AssignmentDiffTests
     public void Only_host_ports_are_bound_by_the_agent()
     {
         Add("a", TaskState.Assigned);
-        Assert.That(Diff(AssignmentView.Nothing).Put[0].HostPorts.Select(port => port.Target), Is.EqualTo(new[] { 80u }));
+        Assert.That(Diff(AssignmentView.Empty).Put[0].HostPorts.Select(port => port.Target), Is.EqualTo(new[] { 80u }));
     }
 
     [Test]
@@ -60,7 +60,7 @@ public sealed class AssignmentDiffTests
             Generic = [new GenericResource { Kind = "gpu", Unit = "one" }],
             Ports = [new PortConfig { Target = 90, Published = 9001, Mode = PublishMode.Host }],
         });
-        var put = Diff(AssignmentView.Nothing).Put[0];
+        var put = Diff(AssignmentView.Empty).Put[0];
         Assert.That(put.HostPorts.Select(port => (port.Target, port.Published, port.PublishedEnd)), Does.Contain((90u, 9001u, 0u)));
         Assert.That(put.Granted.Single().Unit, Is.EqualTo("one"));
     }
@@ -69,7 +69,7 @@ public sealed class AssignmentDiffTests
     public void A_task_stopped_by_an_update_gets_the_new_grace_period()
     {
         var task = Add("a", TaskState.Running);
-        var view = Diff(AssignmentView.Nothing).Next;
+        var view = Diff(AssignmentView.Empty).Next;
         plane.UpdateService(service, spec => spec with
         {
             Template = spec.Template with
@@ -81,14 +81,14 @@ public sealed class AssignmentDiffTests
         var assigned = Diff(view).Put.Single().Template.Container;
         Assert.That(assigned.StopGracePeriod, Is.EqualTo(TimeSpan.FromMinutes(20)));
         plane.Apply(Change.Delete(plane.State.Service(service)!));
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Template.Container, Is.EqualTo(assigned), "also when the service goes");
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().Template.Container, Is.EqualTo(assigned), "also when the service goes");
     }
 
     [Test]
     public void A_desired_state_change_is_sent_but_a_status_change_is_not()
     {
         var task = Add("a", TaskState.Assigned);
-        var view = Diff(AssignmentView.Nothing).Next;
+        var view = Diff(AssignmentView.Empty).Next;
         plane.Report(task, TaskState.Running);
         Assert.That(Diff(view).IsEmpty);
         plane.Apply(Change.Update(plane.State.Task(task.Id)! with { Desired = TaskState.Shutdown }));
@@ -101,11 +101,11 @@ public sealed class AssignmentDiffTests
     public void A_held_task_stays_assigned_as_running_even_after_a_reconnect()
     {
         var task = Add("a", TaskState.Running);
-        var view = Diff(AssignmentView.Nothing).Next;
+        var view = Diff(AssignmentView.Empty).Next;
         plane.Apply(Change.Update(task with { Desired = TaskState.Remove }));
         held.Add(task.Id);
         Assert.That(Diff(view).IsEmpty);
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Desired, Is.EqualTo(TaskState.Running));
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().Desired, Is.EqualTo(TaskState.Running));
         held.Clear();
         Assert.That(Diff(view).Put.Single().Desired, Is.EqualTo(TaskState.Remove));
     }
@@ -119,7 +119,7 @@ public sealed class AssignmentDiffTests
         plane.AddNetworkedNode("here", 1);
         var both = plane.AddNetworkedService("both", publishes: true, "inner", "outer");
         var task = plane.AddNetworkedTask(both, "a", "here");
-        var put = Diff(AssignmentView.Nothing).Put.Single();
+        var put = Diff(AssignmentView.Empty).Put.Single();
         Assert.That(put.Networks.Select(joined => joined.Network.Name), Is.EqualTo(new[] { "outer", "inner" }));
         Assert.That(put.Networks.Select(joined => joined.Address),
             Is.EqualTo(task.Addresses.Reverse().Select(address => address.Address)));
@@ -137,7 +137,7 @@ public sealed class AssignmentDiffTests
         plane.AddNetworkedNode("here", 1);
         plane.AddNetworkedTask(plane.AddNetworkedService("web", publishes, "shop"), "a", "here");
         plane.ChangeTask("a", task => task with { Addresses = [task.Addresses.Single() with { Address6 = "fd00::2" }] });
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Networks.Single().Address6, Is.EqualTo(address));
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().Networks.Single().Address6, Is.EqualTo(address));
     }
 
     [Test]
@@ -146,7 +146,7 @@ public sealed class AssignmentDiffTests
         plane = NetworkedPlane.Create();
         plane.AddNetworkedNode("here", 1);
         plane.AddNetworkedTask(plane.AddNetworkedService("shop", publishes: true), "a", "here");
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Networks.Single().Network.Ingress);
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().Networks.Single().Network.Ingress);
     }
 
     [Test]
@@ -159,7 +159,7 @@ public sealed class AssignmentDiffTests
             Template = spec.Template with { Networks = [new NetworkAttachment { Network = NodeNetworks.Host }] },
         });
         Add("a", TaskState.Assigned);
-        var put = Diff(AssignmentView.Nothing).Put.Single();
+        var put = Diff(AssignmentView.Empty).Put.Single();
         Assert.That((put.NodeNetwork, put.Networks.Length), Is.EqualTo(("host", 0)));
     }
 
@@ -167,7 +167,7 @@ public sealed class AssignmentDiffTests
     public void A_deleted_task_is_withdrawn_once()
     {
         var task = Add("a", TaskState.Running);
-        var view = Diff(AssignmentView.Nothing).Next;
+        var view = Diff(AssignmentView.Empty).Next;
         plane.Apply(Change.Delete(task));
         var delta = Diff(view);
         Assert.That(delta.Removed, Is.EqualTo(new[] { task.Id }));
@@ -190,17 +190,17 @@ public sealed class AssignmentDiffTests
         });
         plane.Apply(Change.Update(plane.State.Service(service)! with { RegistryAuth = Auth }));
         Add("a", state);
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().RegistryAuth, Is.EqualTo(sent));
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().RegistryAuth, Is.EqualTo(sent));
     }
 
     [Test]
     public void The_pull_policy_comes_from_the_current_service_spec()
     {
         Add("a", TaskState.Assigned);
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Pull, Is.EqualTo(PullPolicy.Always));
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().Pull, Is.EqualTo(PullPolicy.Always));
         var now = plane.State.Service(service)!;
         plane.Apply(Change.Update(now with { Spec = now.Spec with { Labels = now.Spec.Labels.SetItem(ServiceOptions.Pull.Label, "never") } }));
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Pull, Is.EqualTo(PullPolicy.Never));
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().Pull, Is.EqualTo(PullPolicy.Never));
     }
 
     [Test]
@@ -208,14 +208,14 @@ public sealed class AssignmentDiffTests
     {
         Add("a", TaskState.Running);
         plane.Apply(Change.Delete(plane.State.Service(service)!));
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().RegistryAuth, Is.Empty);
+        Assert.That(Diff(AssignmentView.Empty).Put.Single().RegistryAuth, Is.Empty);
     }
 
     [Test]
     public void Applying_the_diffs_always_yields_the_complete_assignment_set()
     {
         var random = new Random(7);
-        var view = AssignmentView.Nothing;
+        var view = AssignmentView.Empty;
         var agent = new SortedDictionary<string, TaskState>(StringComparer.Ordinal);
         for (var step = 0; step < 500; step++)
         {
@@ -228,7 +228,7 @@ public sealed class AssignmentDiffTests
             foreach (var removed in delta.Removed)
                 Assert.That(agent.Remove(removed.Value));
             view = delta.Next;
-            var complete = Diff(AssignmentView.Nothing).Put.ToDictionary(put => put.TaskId.Value, put => put.Desired);
+            var complete = Diff(AssignmentView.Empty).Put.ToDictionary(put => put.TaskId.Value, put => put.Desired);
             Assert.That(agent, Is.EquivalentTo(complete), $"step {step}");
         }
         Assert.That(agent, Is.Not.Empty);

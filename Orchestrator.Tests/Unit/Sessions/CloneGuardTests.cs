@@ -35,7 +35,7 @@ public sealed class CloneGuardTests
     public async Task A_node_with_a_new_address_is_admitted_once_its_old_session_is_silent()
     {
         Assert.That(await AdmitsAsync(Other), Is.False);
-        _clock.Advance(_plane.State.SilenceLimits.Suspect);
+        _clock.Advance(_plane.State.HeartbeatTimeouts.Suspect);
         Assert.That((await AdmitsAsync(Other), Recorded), Is.EqualTo((true, "")));
     }
 
@@ -43,7 +43,7 @@ public sealed class CloneGuardTests
     public async Task A_clone_stays_refused_while_the_original_restarts_and_is_forgotten_when_it_gives_up()
     {
         Assert.That(await AdmitsAsync(Other), Is.False);
-        _clock.Advance(_plane.State.SilenceLimits.Heartbeat);
+        _clock.Advance(_plane.State.HeartbeatTimeouts.Heartbeat);
         _sessions.Touch(Id);
         Assert.That((await AdmitsAsync(Other), Recorded), Is.EqualTo((false, Other)));
 
@@ -51,13 +51,13 @@ public sealed class CloneGuardTests
         for (var attempt = 0; attempt < 10; attempt++)
         {
             _clock.Advance(TimeSpan.FromSeconds(10));
-            await _guard.ForgetGoneAsync(default);
+            await _guard.ClearExpiredAsync(default);
             Assert.That(await AdmitsAsync(Other), Is.False);
         }
         Assert.That(await AdmitsAsync(Original), Is.True);
 
         _clock.Advance(TimeSpan.FromMinutes(1));
-        await _guard.ForgetGoneAsync(default);
+        await _guard.ClearExpiredAsync(default);
         Assert.That(Recorded, Is.Empty);
     }
 

@@ -91,12 +91,12 @@ public sealed class HeldStopsTests
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var running = held.RunAsync(stop.Token);
         Stop("t1");
-        await clock.UntilTimerAsync(HeldStops.Limit);
-        clock.Advance(HeldStops.Limit - TimeSpan.FromMilliseconds(1));
+        await clock.UntilTimerAsync(HeldStops.NodeTimeout);
+        clock.Advance(HeldStops.NodeTimeout - TimeSpan.FromMilliseconds(1));
         Assert.That(held.Has(Task1));
         clock.Advance(TimeSpan.FromMilliseconds(1));
         await Eventually.True("the task is let go", () => !held.Has(Task1));
-        await sessions.Find(new NodeId("one"))!.NudgedAsync(ct);
+        await sessions.Find(new NodeId("one"))!.WaitForWakeAsync(ct);
         await stop.CancelAsync();
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -108,9 +108,9 @@ public sealed class HeldStopsTests
         Stop("t1");
         Stop("t2");
         held.Acknowledge(new NodeId("one"), table.Version);
-        Pass(HeldStops.Limit * 2);
+        Pass(HeldStops.NodeTimeout * 2);
         sessions.Open(new NodeId("two"));
-        Pass(HeldStops.Limit - TimeSpan.FromSeconds(1));
+        Pass(HeldStops.NodeTimeout - TimeSpan.FromSeconds(1));
         Assert.That((held.Has(Task1), held.Has(new TaskId("t2"))), Is.EqualTo((true, true)));
         Pass(TimeSpan.FromSeconds(1));
         Assert.That((held.Has(Task1), held.Has(new TaskId("t2"))), Is.EqualTo((false, false)));
@@ -121,11 +121,11 @@ public sealed class HeldStopsTests
     {
         Stop("t1");
         held.Acknowledge(new NodeId("one"), table.Version);
-        for (var time = TimeSpan.Zero; time < HeldStops.LongestLimit; time += HeldStops.Limit / 2)
+        for (var time = TimeSpan.Zero; time < HeldStops.TotalTimeout; time += HeldStops.NodeTimeout / 2)
         {
             Assert.That(held.Has(Task1), $"after {time}");
             sessions.Open(new NodeId("two"));
-            Pass(HeldStops.Limit / 2);
+            Pass(HeldStops.NodeTimeout / 2);
         }
         Assert.That(held.Has(Task1), Is.False);
     }
@@ -179,7 +179,7 @@ public sealed class HeldStopsTests
     /// <summary>Advances the clock and expires overdue holds every second.</summary>
     private void Pass(TimeSpan time)
     {
-        for (var end = clock.GetUtcNow() + time; clock.GetUtcNow() < end; held.GiveUp())
+        for (var end = clock.GetUtcNow() + time; clock.GetUtcNow() < end; held.ReleaseTimedOut())
             clock.Advance(TimeSpan.FromSeconds(1));
     }
 

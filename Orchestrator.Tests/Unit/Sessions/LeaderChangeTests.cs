@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Sessions;
 public sealed class LeaderChangeTests
 {
     /// <summary>The default heartbeat timeouts.</summary>
-    private static readonly SilenceLimits Limits = SilenceLimits.Of(null, nodes: 0);
+    private static readonly HeartbeatTimeouts Limits = HeartbeatTimeouts.Of(null, nodes: 0);
     private static readonly NodeId Id = new("a");
 
     /// <summary>Seconds that a leader without heartbeats assumes it is isolated. Checks may end 1 s earlier.</summary>

@@ -54,7 +54,7 @@ public sealed class LivenessLoopTests
         sessions.Touch(own.Id);
         liveness.NodesChanged();
         await time.UntilTimerAsync(TimeSpan.FromSeconds(1));
-        for (var second = 0; second < timeouts * store.Current.SilenceLimits.Down.TotalSeconds; second++)
+        for (var second = 0; second < timeouts * store.Current.HeartbeatTimeouts.Down.TotalSeconds; second++)
         {
             Assert.That(store.Current.Node(Id)!.IsDown, Is.False);
             sessions.Touch(own.Id);

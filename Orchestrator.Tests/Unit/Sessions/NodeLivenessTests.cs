@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Unit.Sessions;
 
 public sealed class NodeLivenessTests
 {
-    private readonly SortedDictionary<string, LastBeat> seen = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, LastHeartbeat> seen = new(StringComparer.Ordinal);
     private ControlPlane plane = null!;
     private DateTimeOffset start;
 
@@ -46,7 +46,7 @@ public sealed class NodeLivenessTests
     [Test]
     public void A_restarted_manager_waits_minutes_for_its_own_node()
     {
-        var log = new HeartbeatLog(seen, start) { Self = "one" };
+        var log = new HeartbeatLog(seen, start) { LocalNodeId = "one" };
         Assert.That(Judge(log, 300).Lost, Is.Zero);
         Assert.That(Judge(log, 630).Lost, Is.EqualTo(1));
     }
@@ -59,9 +59,9 @@ public sealed class NodeLivenessTests
         plane.AddNode("three");
         plane.AddNode("four");
         Heartbeat(ownHeartbeat);
-        seen["two"] = new LastBeat(start.AddSeconds(100));
-        seen["three"] = seen["four"] = new LastBeat(start.AddSeconds(115));
-        var log = NodeLiveness.Listen(plane.State, new HeartbeatLog(seen, start) { Self = "one" }, start.AddSeconds(116));
+        seen["two"] = new LastHeartbeat(start.AddSeconds(100));
+        seen["three"] = seen["four"] = new LastHeartbeat(start.AddSeconds(115));
+        var log = NodeLiveness.Adjust(plane.State, new HeartbeatLog(seen, start) { LocalNodeId = "one" }, start.AddSeconds(116));
         Assert.That(Judge(log, 116).Lost, Is.EqualTo(lost));
     }
 
@@ -99,14 +99,14 @@ public sealed class NodeLivenessTests
             HeartbeatPeriod = TimeSpan.FromSeconds(wanted),
             Labels = StringMap.Empty.Add(LabelNames.DownAfter, $"{4 * wanted}s"),
         };
-        Assert.That(SilenceLimits.Of(spec, nodes), Is.EqualTo(new SilenceLimits(
+        Assert.That(HeartbeatTimeouts.Of(spec, nodes), Is.EqualTo(new HeartbeatTimeouts(
             TimeSpan.FromSeconds(heartbeat), TimeSpan.FromSeconds(2 * heartbeat), TimeSpan.FromSeconds(4 * heartbeat))));
     }
 
     [Test]
     public void Removing_one_node_does_not_force_agents_to_reconnect([Values(1, 5)] int wanted)
     {
-        var all = Enumerable.Range(1, 20_000).Select(nodes => SilenceLimits.HeartbeatOf(TimeSpan.FromSeconds(wanted), nodes)).ToArray();
+        var all = Enumerable.Range(1, 20_000).Select(nodes => HeartbeatTimeouts.HeartbeatOf(TimeSpan.FromSeconds(wanted), nodes)).ToArray();
         Assert.That(all.Zip(all.Skip(1)).Where(pair => pair.First < pair.Second / 2), Is.Empty);
     }
 
@@ -171,7 +171,7 @@ public sealed class NodeLivenessTests
         {
             Status = new NodeStatus { State = NodeState.Ready, Since = start.AddHours(1) },
         });
-        var log = new HeartbeatLog(seen, start) { Former = plane.State.Nodes.Keys.ToHashSet() };
+        var log = new HeartbeatLog(seen, start) { InitialNodes = plane.State.Nodes.Keys.ToHashSet() };
         Assert.That(Judge(log, 29.9), Is.EqualTo((1, 0)));
         Assert.That(Judge(log, 30), Is.EqualTo((0, 1)));
     }
@@ -202,8 +202,8 @@ public sealed class NodeLivenessTests
     public void A_node_whose_daemon_was_stopped_never_counts_as_fenced()
     {
         AddTask("db", exclusive: true, grace: 10);
-        plane.ChangeNode("one", node => NodeChanges.Suspect(node, hasHungUp: true, plane.Now)!);
-        plane.ChangeNode("one", node => NodeChanges.Lost(node, hasHungUp: false, plane.Now)!);
+        plane.ChangeNode("one", node => NodeChanges.Suspect(node, hasClosed: true, plane.Now)!);
+        plane.ChangeNode("one", node => NodeChanges.Lost(node, hasClosed: false, plane.Now)!);
         Assert.That(Judge(1000).Fenced, Is.Empty);
     }
 
@@ -250,12 +250,12 @@ public sealed class NodeLivenessTests
         Heartbeat(114, "own", "three");
         Assert.That(Judge(Listen(new HeartbeatLog(seen, start), 115), 115), Is.EqualTo((0, 2)));
         Heartbeat(100, "three");
-        seen["three"] = seen["three"] with { HasHungUp = true };
+        seen["three"] = seen["three"] with { HasClosed = true };
         Assert.That(Judge(Listen(new HeartbeatLog(seen, start), 115), 115).Lost, Is.EqualTo(3), "it reaches the one that has said farewell");
     }
 
     private HeartbeatLog Listen(HeartbeatLog log, double seconds) =>
-        NodeLiveness.Listen(plane.State, log, start.AddSeconds(seconds));
+        NodeLiveness.Adjust(plane.State, log, start.AddSeconds(seconds));
 
     private void AddOthers(params string[] names)
     {
@@ -266,7 +266,7 @@ public sealed class NodeLivenessTests
     private void Heartbeat(double seconds, params string[] names)
     {
         foreach (var name in names)
-            seen[name] = new LastBeat(start.AddSeconds(seconds));
+            seen[name] = new LastHeartbeat(start.AddSeconds(seconds));
     }
 
     private void AddTask(string name, bool exclusive, double grace)
@@ -287,7 +287,7 @@ public sealed class NodeLivenessTests
     }
 
     private void Heartbeat(double seconds, bool hasHungUp = false) =>
-        seen["one"] = new LastBeat(start.AddSeconds(seconds), hasHungUp);
+        seen["one"] = new LastHeartbeat(start.AddSeconds(seconds), hasHungUp);
 
     private void Label(params (string Key, string Value)[] labels) => plane.Apply(Change.Update(plane.State.Cluster! with
     {
@@ -297,10 +297,10 @@ public sealed class NodeLivenessTests
     /// <returns>The numbers of suspect and of lost nodes.</returns>
     private (int Suspects, int Lost) Judge(HeartbeatLog log, double seconds)
     {
-        var verdict = NodeLiveness.Judge(plane.State, log, start.AddSeconds(seconds));
+        var verdict = NodeLiveness.Evaluate(plane.State, log, start.AddSeconds(seconds));
         return (verdict.Suspects.Length, verdict.Lost.Length);
     }
 
-    private LivenessVerdict Judge(double seconds) =>
-        NodeLiveness.Judge(plane.State, new HeartbeatLog(seen, start), start.AddSeconds(seconds));
+    private LivenessResult Judge(double seconds) =>
+        NodeLiveness.Evaluate(plane.State, new HeartbeatLog(seen, start), start.AddSeconds(seconds));
 }

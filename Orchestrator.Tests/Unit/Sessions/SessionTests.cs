@@ -118,7 +118,7 @@ public sealed class SessionTests
         var first = manager.AddTask(service, node.NodeId);
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         Assert.That(agent.First.Complete);
-        Assert.That(agent.First.ResultsIn, Is.EqualTo(1));
+        Assert.That(agent.First.Number, Is.EqualTo(1));
         var assignment = agent.First.Put.Single();
         Assert.That(assignment.TaskId, Is.EqualTo(first.Id));
         Assert.That(assignment.ServiceName, Is.EqualTo("web"));
@@ -128,7 +128,7 @@ public sealed class SessionTests
         var second = manager.AddTask(service, node.NodeId);
         var added = await agent.ReceiveAsync<AssignmentSet>(ct);
         Assert.That(added.Complete, Is.False);
-        Assert.That((added.AppliesTo, added.ResultsIn), Is.EqualTo((1ul, 2ul)));
+        Assert.That((added.AppliesTo, added.Number), Is.EqualTo((1ul, 2ul)));
         Assert.That(added.Put.Single().TaskId, Is.EqualTo(second.Id));
 
         manager.Update(first with { Desired = TaskState.Shutdown });
@@ -139,7 +139,7 @@ public sealed class SessionTests
         var removed = await agent.ReceiveAsync<AssignmentSet>(ct);
         Assert.That(removed.Put, Is.Empty);
         Assert.That(removed.Removed, Is.EqualTo(new[] { second.Id }));
-        Assert.That((removed.AppliesTo, removed.ResultsIn), Is.EqualTo((3ul, 4ul)));
+        Assert.That((removed.AppliesTo, removed.Number), Is.EqualTo((3ul, 4ul)));
     }
 
     [Test]

@@ -143,7 +143,7 @@ public sealed class ControlPlaneSimulationTests
         }
         // A task on a lost node stays wanted until its replacement runs.
         foreach (var slot in plane.State.Tasks.Values.Where(task => MayRun(task) && !NodeFitness.IsLost(plane.State, task))
-            .GroupBy(task => (task.ServiceId, task.Place)))
+            .GroupBy(task => (task.ServiceId, task.SlotKey)))
             Assert.That(slot.Count(), Is.LessThanOrEqualTo(
                 plane.State.Service(slot.Key.ServiceId)?.Spec.Update?.Order == UpdateOrder.StartFirst ? 2 : 1),
                 $"seed {seed}: {slot.Key}");
@@ -172,7 +172,7 @@ public sealed class ControlPlaneSimulationTests
                     Is.EqualTo(13), $"seed {seed}: the network is full");
             else
                 Assert.That(error, Does.Contain("insufficient resources").Or.Contain("requires memory"), $"seed {seed}");
-        Assert.That(running.Concat(waiting).Select(task => task.Place).Distinct().Count(), Is.EqualTo(
+        Assert.That(running.Concat(waiting).Select(task => task.SlotKey).Distinct().Count(), Is.EqualTo(
             service.Spec.Mode.IsPerNode ? plane.State.Nodes.Count : (int)service.Spec.Mode.Replicas), $"seed {seed}");
     }
 

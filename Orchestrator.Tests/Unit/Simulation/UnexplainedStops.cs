@@ -19,12 +19,12 @@ internal static class UnexplainedStops
         task is { Desired: > TaskState.Complete, Eviction: null, Status.State: TaskState.Running or TaskState.Shutdown }
         && old is { Desired: <= TaskState.Complete, Status.State: TaskState.Running }
         && !NodeFitness.IsDrained(now, task) && !NodeFitness.IsLost(now, task)
-        && now.Service(task.ServiceId) is { } service && new UpToDate(now, service).Is(task)
+        && now.Service(task.ServiceId) is { } service && new UpToDate(now, service).Includes(task)
         && !IsOneTooMany(before, service)
-        && !now.TasksOf(service.Id).Values.Any(other => other.Id != task.Id && other.Place == task.Place
+        && !now.TasksOf(service.Id).Values.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey
             && (other.Desired <= TaskState.Complete || (task.Run > 0 && other.Status.State == TaskState.Complete)));
 
     private static bool IsOneTooMany(StateSnapshot before, Service service) => service.Spec.Mode.Kind == ModeKind.Replicated
-        && before.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).Select(task => task.Place)
+        && before.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).Select(task => task.SlotKey)
             .Distinct().Count() > (int)before.ReplicasOf(service);
 }

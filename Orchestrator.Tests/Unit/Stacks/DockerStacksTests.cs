@@ -51,7 +51,7 @@ public sealed class DockerStacksTests
         var input = new DockerStack(stackFolder).Commands[^1].Input;
         var merged = Path.Join(Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)), "merged.yml");
         var plan = StackPlanner.Plan(input);
-        var text = Encoding.UTF8.GetBytes(StackPlanner.Merge(input, variablesStay: false));
+        var text = Encoding.UTF8.GetBytes(StackPlanner.Merge(input, noInterpolate: false));
         var printed = StackPlanner.Plan(input with
         {
             Files = [merged], ReadFile = path => path == merged ? text : input.ReadFile(path),

@@ -55,7 +55,7 @@ public sealed class LegacyHostAccessTests
         $"services: {{ {name}: {{ image: 'agent:{version}', {access} }} }}";
 
     private static AgentAbilities AccessOf(ManifestCluster cluster, string name) =>
-        NodeAllowances.RequiredBy(cluster.Service($"shop_{name}").Spec.Labels);
+        HostAccessSetting.RequiredBy(cluster.Service($"shop_{name}").Spec.Labels);
 
     /// <param name="levels">the service is stored at the first</param>
     private static async Task<ManifestCluster> UpgradedAsync(params int[] levels)

@@ -101,10 +101,10 @@ public sealed class ManifestStackTests
         var plan = new StackPlan
         {
             Name = "shop", IsFromManifests = true, Networks = [], Secrets = [], Configs = [], Warnings = [],
-            Services = [new("web", Spec(null), new ComposePlace(new ComposeFile("a", "a", ""), 1)) { MinReplicas = 3 }],
+            Services = [new("web", Spec(null), new SourceLocation(new ComposeFile("a", "a", ""), 1)) { MinReplicas = 3 }],
         };
         var state = new StackState { Services = present is null ? [] : [new ServiceDto { Spec = Spec(present) }] };
-        Assert.That(StackSteps.Between(plan, state, prunes: false).Services.Single().Wanted.Mode!.Replicated!.Replicas, Is.EqualTo(expected));
+        Assert.That(StackSteps.Diff(plan, state, prunes: false).Services.Single().Wanted.Mode!.Replicated!.Replicas, Is.EqualTo(expected));
 
         static ServiceSpecDto Spec(ulong? replicas) => new()
         {

@@ -105,7 +105,7 @@ public sealed class MergedFilesTests
             Variable = _ => null,
             ReadFile = path => Files.TryGetValue(path, out var text) ? Encoding.UTF8.GetBytes(text) : null,
         };
-        var printed = StackPlanner.Merge(input, variablesStay: false);
+        var printed = StackPlanner.Merge(input, noInterpolate: false);
         var plan = StackPlanner.Plan(input with
         {
             Files = [printedTo],

@@ -95,7 +95,7 @@ public sealed class StackHistoryTests
             var web = _cluster.Service("shop_web");
             var paused = web.UpdateStatus! with { State = UpdateState.Paused, HasFailed = true };
             await _cluster.Host.ApplyAsync(rollsBack
-                ? [.. Revisions.Back(State, web, "failed", web.Meta.UpdatedAt)]
+                ? [.. Revisions.RollBack(State, web, "failed", web.Meta.UpdatedAt)]
                 : [Change.Update(web with { UpdateStatus = paused })]);
             web = _cluster.Service("shop_web");
             if (rollsBack)
@@ -127,7 +127,7 @@ public sealed class StackHistoryTests
         {
             await DeployAsync(version);
             var old = State.Revisions.Values.Where(one => State.Service(one.ServiceId)?.Revision != one.Number);
-            await _cluster.Host.ApplyAsync([.. Revisions.Forgotten(State, [.. old])]);
+            await _cluster.Host.ApplyAsync([.. Revisions.Delete(State, [.. old])]);
         }
         Assert.That(State.Secrets.Values.Select(secret => (int)secret.Number), Is.EquivalentTo(Enumerable.Range(3, 10)));
         Assert.That(ImageCatalog.Needed(State), Does.Contain("only:3").And.Not.Contain("only:2"));

@@ -46,7 +46,7 @@ public sealed class StackStepsTests
     [Test]
     public void An_empty_cluster_gets_everything_but_external_objects()
     {
-        var steps = StackSteps.Between(Plan, new StackState(), prunes: true);
+        var steps = StackSteps.Diff(Plan, new StackState(), prunes: true);
         Assert.That(steps.Networks.Select(network => network.Name), Is.EqualTo(new[] { "shop_front" }));
         Assert.That(steps.Secrets.Single().Kind, Is.EqualTo(FileStepKind.Create));
         Assert.That(steps.Configs.Select(step => step.Kind), Is.EqualTo(new[] { FileStepKind.Create, FileStepKind.None }));
@@ -56,7 +56,7 @@ public sealed class StackStepsTests
     [Test]
     public void A_deployed_stack_needs_no_steps()
     {
-        var steps = StackSteps.Between(Plan, Deployed, prunes: false);
+        var steps = StackSteps.Diff(Plan, Deployed, prunes: false);
         var same = steps with { Services = [steps.Services.Single() with { Change = new ServiceChangeDto() }] };
         Assert.That(same.IsEmpty);
         Assert.That(steps.Services.Single().Wanted.TaskTemplate!.ForceUpdate, Is.EqualTo(4), "tasks replaced by hand stay");
@@ -68,19 +68,19 @@ public sealed class StackStepsTests
     {
         var labelled = File("shop_page", "shop", "hello");
         labelled.Spec.Labels = new Dictionary<string, string>(labelled.Spec.Labels!) { ["team"] = "a" };
-        var steps = StackSteps.Between(
+        var steps = StackSteps.Diff(
             Plan, Deployed with { ChangedSecrets = ImmutableHashSet.Create("shop_token"), Configs = [labelled] }, prunes: false);
         Assert.That(steps.Secrets.Single().Kind, Is.EqualTo(FileStepKind.Replace));
         Assert.That(steps.Configs[0].Kind, Is.EqualTo(FileStepKind.Label));
-        steps = StackSteps.Between(Plan, Deployed with { Configs = [File("shop_page", "other", "hello")] }, prunes: false);
+        steps = StackSteps.Diff(Plan, Deployed with { Configs = [File("shop_page", "other", "hello")] }, prunes: false);
         Assert.That(steps.Configs[0].Kind, Is.EqualTo(FileStepKind.None), "it is of others, and stays theirs");
-        steps = StackSteps.Between(Plan, Deployed with { Configs = [File("shop_page", "shop", "hallo")] }, prunes: false);
+        steps = StackSteps.Diff(Plan, Deployed with { Configs = [File("shop_page", "shop", "hallo")] }, prunes: false);
         Assert.That(steps.Configs[0].Kind, Is.EqualTo(FileStepKind.Replace));
     }
 
     [Test]
     public void Only_services_of_the_stack_itself_are_pruned() =>
-        Assert.That(StackSteps.Between(Plan, Deployed, prunes: true).Removed.Single().Spec.Name, Is.EqualTo("shop_old"));
+        Assert.That(StackSteps.Diff(Plan, Deployed, prunes: true).Removed.Single().Spec.Name, Is.EqualTo("shop_old"));
 
     [Test]
     public void Conflicts_with_the_cluster_are_reported_by_line()
@@ -129,7 +129,7 @@ public sealed class StackStepsTests
     }
 
     private static ImmutableArray<ComposeProblem> ConflictsWith(StackState state) =>
-        StackConflicts.Of(Plan, state, StackSteps.Between(Plan, state, prunes: false));
+        StackConflicts.Of(Plan, state, StackSteps.Diff(Plan, state, prunes: false));
 
     private static Dictionary<string, string> LabelsOf(string stack) => new() { ["com.docker.stack.namespace"] = stack };
 

@@ -20,7 +20,7 @@ internal sealed class CommandProcessTests
         await Eventually.True("the child", () => ProcFiles.Descendants(process.Id)
             .Exists(child => ProcFiles.TryRead($"/proc/{child.Pid}/comm") == "sleep\n"));
 
-        await new CommandProcess(ProcFiles.Read(process.Id)!.Value).EndAsync(TimeProvider.System);
+        await new CommandProcess(ProcFiles.Read(process.Id)!.Value).StopAsync(TimeProvider.System);
 
         Assert.That(await process.StandardOutput.ReadToEndAsync(), Is.Empty);
         Assert.That(await process.StandardError.ReadToEndAsync(), reapsItsChild ? Does.Contain("Hangup") : Is.Empty);

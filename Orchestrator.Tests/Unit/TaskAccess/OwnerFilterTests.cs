@@ -20,7 +20,7 @@ public sealed class OwnerFilterTests
 
         using var passed = new MemoryStream();
         foreach (var chunk in archive.ToArray().Chunk(random.Next(1, 1500)))
-            passed.Write(filter.Pass(chunk).Span);
+            passed.Write(filter.Transform(chunk).Span);
 
         Assert.That(passed.Length, Is.EqualTo(archive.Length));
         passed.Position = 0;
@@ -37,6 +37,6 @@ public sealed class OwnerFilterTests
     public void Damaged_data_passes_at_its_length([Range(1, 20)] int seed)
     {
         var data = new Random(seed).GetItems<byte>([0, 0, 0, 0, 0, 0, 48, 49, 76, 128, 255], 512 * 20);
-        Assert.That(new OwnerFilter(_ => (1, 1)).Pass(data).Length, Is.EqualTo(data.Length));
+        Assert.That(new OwnerFilter(_ => (1, 1)).Transform(data).Length, Is.EqualTo(data.Length));
     }
 }

@@ -49,7 +49,7 @@ internal sealed class ContainerSetupTests
         var result = Apply(spec, "expand-variables=true", Encoding.UTF8.GetBytes(value));
         Assert.That(string.Join('|', result.Env), Is.EqualTo($"HOST=db|PASSWORD={value}|URL=db://{value}@db|COPY=db://{value}@db|PEER=db"));
         Assert.That(result.Labels[HiddenValues.Label], Is.EqualTo("env:HOST env:PASSWORD env:URL env:COPY command:1 args:1"));
-        Assert.That(result.NamesFiles, Is.False);
+        Assert.That(result.UsesFiles, Is.False);
     }
 
     [TestCase("hunter2\0", 1, "contains a NUL byte or is not UTF-8")]
@@ -96,7 +96,7 @@ internal sealed class ContainerSetupTests
             Secrets = [Variable("a", "A"), Variable("b", "") with { Target = "b" }], Configs = [Variable("c", "URL")],
         };
         Assert.Throws<RuntimeException>(() => files.SecretsOf(spec, new TemplateContext()));
-        files.Take(new TaskFileSet
+        files.Apply(new TaskFileSet
         {
             Put =
             [
@@ -105,7 +105,7 @@ internal sealed class ContainerSetupTests
                 new() { Id = new FileId("c"), Data = "db://{{secret \"b\"}}@host"u8.ToArray(), IsTemplate = true },
             ],
         });
-        Assert.That(OutputRedaction.Hide(line, files.SecretsOf(spec, new TemplateContext())), Is.EqualTo(expected));
+        Assert.That(OutputRedaction.Redact(line, files.SecretsOf(spec, new TemplateContext())), Is.EqualTo(expected));
     }
 
     private static FileReference Variable(string id, string name) => new() { Id = new FileId(id), Name = id, Target = $"swarmnet.env:{name}" };
@@ -120,7 +120,7 @@ internal sealed class ContainerSetupTests
     private static ContainerSpec Apply(ContainerSpec spec, string option = "none=", byte[]? secret = null)
     {
         var files = new TaskFileStore("");
-        files.Take(new TaskFileSet
+        files.Apply(new TaskFileSet
         {
             Put = [new() { Id = new FileId("secret"), Data = secret }, new() { Id = new FileId("config"), Data = "db"u8.ToArray() }],
         });

@@ -46,8 +46,8 @@ internal sealed class FenceTests
         await _rig.UntilAsync(1, TaskState.Running);
 
         // The host is suspended: its uptime advances, but the timer clock does not.
-        _now = _now with { Time = _now.Time + Exclusiveness.Lease };
-        _fence.Look();
+        _now = _now with { Time = _now.Time + ExclusiveServices.Lease };
+        _fence.Check();
 
         await _rig.UntilAsync(1, TaskState.Orphaned);
         Assert.That(_rig.StatusOf(1)!.Error, Is.EqualTo("stopped by its node: no manager was reachable for 10 s"));
@@ -61,13 +61,13 @@ internal sealed class FenceTests
     private void Assign(params Assignment[] tasks)
     {
         _rig.Worker.Apply(_fence.Hold(Assignments.Complete(1, tasks)));
-        _fence.Look();
+        _fence.Check();
     }
 
     private void RenewLease(ulong number)
     {
-        _lease.Asked(number);
-        Assert.That(_lease.Answered(number));
+        _lease.OnRenewalSent(number);
+        Assert.That(_lease.Acknowledge(number));
         _fence.Release();
     }
 }

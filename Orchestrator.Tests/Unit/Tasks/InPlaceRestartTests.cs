@@ -26,7 +26,7 @@ internal sealed class InPlaceRestartTests
 
         story.After(Second);
         Assert.That(story.Container.State, Is.EqualTo(ContainerState.Running));
-        Assert.That(story.Status.Serves, Is.True);
+        Assert.That(story.Status.IsServing, Is.True);
     }
 
     [Test]
@@ -35,7 +35,7 @@ internal sealed class InPlaceRestartTests
         var story = Suspended();
         story.RunWith(story.Container! with { ExitCode = exitCode });
         story.After(Backup.Limit);
-        Assert.That((story.Status.Serves, story.Status.Suspension!.WasKilled), Is.EqualTo((true, exitCode == 137)));
+        Assert.That((story.Status.IsServing, story.Status.Suspension!.WasKilled), Is.EqualTo((true, exitCode == 137)));
     }
 
     [Test]
@@ -44,7 +44,7 @@ internal sealed class InPlaceRestartTests
         var story = Suspended();
         story.After(Backup.Limit);
         story.RunWith(story.Container! with { OutOfMemory = true });
-        Assert.That((story.Status.Serves, story.Status.OutOfMemoryAt.HasValue), Is.EqualTo((true, true)));
+        Assert.That((story.Status.IsServing, story.Status.OutOfMemoryAt.HasValue), Is.EqualTo((true, true)));
     }
 
     [Test]
@@ -85,7 +85,7 @@ internal sealed class InPlaceRestartTests
         story.After(60 * Second);
         Assert.That(story.Container!.State, Is.EqualTo(ContainerState.Exited));
         Suspend(story, null);
-        Assert.That(story.Status.Serves, Is.True);
+        Assert.That(story.Status.IsServing, Is.True);
     }
 
     [Test]
@@ -97,7 +97,7 @@ internal sealed class InPlaceRestartTests
         Assert.That(story.Status.Error, Is.EqualTo("not ready: waiting for the health check"));
         Assert.That(story.Status.CurrentState, Is.EqualTo(TaskState.Starting));
         story.RunWith(story.Container! with { Health = ContainerHealth.Healthy });
-        Assert.That((story.Status.Serves, story.Status.CurrentState), Is.EqualTo((true, TaskState.Running)));
+        Assert.That((story.Status.IsServing, story.Status.CurrentState), Is.EqualTo((true, TaskState.Running)));
     }
 
     [TestCase(false, "restarting: task: non-zero exit (3)")]
@@ -107,12 +107,12 @@ internal sealed class InPlaceRestartTests
         var story = new TaskStory(Assignments.Of() with { InPlaceRestart = new() });
         story.Run();
         if (failsProbe)
-            story.View = story.View with { Task = story.View.Task with { Lifeless = "timeout" } };
+            story.View = story.View with { Task = story.View.Task with { LivenessError = "timeout" } };
         story.RunWith(failsProbe ? story.Container : Exited(story, 3));
         Assert.That(story.Status.Error, Is.EqualTo(error));
 
         story.After(2 * Second);
-        Assert.That((story.Status.Serves, story.Status.Restarts), Is.EqualTo((true, 1)));
+        Assert.That((story.Status.IsServing, story.Status.Restarts), Is.EqualTo((true, 1)));
     }
 
     [TestCase(0, TaskState.Complete)]

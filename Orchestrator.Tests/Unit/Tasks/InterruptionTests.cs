@@ -85,14 +85,14 @@ internal sealed class InterruptionTests
         await using var rig = await RunningAsync();
         var stopped = new TaskCompletionSource();
         rig.Runtime.Before = (call, ct) => call.StartsWith("stop", StringComparison.Ordinal) ? stopped.Task.WaitAsync(ct) : Task.CompletedTask;
-        var givenUp = Assignments.Writer() with { Known = new TaskStatus { State = TaskState.Orphaned } };
+        var givenUp = Assignments.Writer() with { StoredStatus = new TaskStatus { State = TaskState.Orphaned } };
         rig.Worker.Apply(Assignments.Change(1, givenUp, Assignments.Writer(2)));
         await Eventually.True("a start that waits", () => !rig.Failed.IsEmpty);
         Assert.That(rig.Runtime.CountOf("start"), Is.EqualTo(1));
 
         stopped.SetResult();
         await Eventually.True("the end of the old container", () =>
-            rig.Runners.Find(First)!.View.Seen is ContainerFinding.Seen { Container.State: ContainerState.Exited });
+            rig.Runners.Find(First)!.View.Seen is InspectResult.Seen { Container.State: ContainerState.Exited });
         rig.Runners.Find(Assignments.Id(2))!.Retry();
         await rig.UntilAsync(2, TaskState.Running);
     }

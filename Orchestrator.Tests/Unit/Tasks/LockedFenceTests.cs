@@ -22,8 +22,8 @@ internal sealed class LockedFenceTests
     {
         var now = new HostUptime("boot", TimeSpan.FromHours(1));
         var lease = new ManagerLease(Path.Combine(_directory, ManagerLease.FileName), () => now, NullLogger.Instance);
-        lease.Asked(1);
-        lease.Answered(1);
+        lease.OnRenewalSent(1);
+        lease.Acknowledge(1);
         var files = new ExclusiveTaskFiles(_directory, NullLogger.Instance);
         files.Save([Record(2, exclusive: false)]);
         Assert.That(Directory.GetFiles(_directory), Has.Length.EqualTo(1), "no file without an exclusive task");
@@ -36,7 +36,7 @@ internal sealed class LockedFenceTests
 
         var fence = new LockedFence(_directory, () => now, TimeProvider.System, NullLogger.Instance);
         Assert.That((fence.HasTasks, fence.IsDue), Is.EqualTo((true, false)));
-        now = now with { Time = now.Time + Exclusiveness.Lease };
+        now = now with { Time = now.Time + ExclusiveServices.Lease };
         Assert.That(fence.IsDue);
         runtime.Before = static (_, _) => throw new RuntimeException(RuntimeFailure.Unavailable, "the engine is down");
         Assert.That(await fence.TryStopAsync(runtime, CancellationToken.None), Is.False);

@@ -26,7 +26,7 @@ internal sealed class ReleasedTextTests
     {
         var ready = new Node { Id = new NodeId("one"), Status = new() { State = NodeState.Ready } };
         var down = expected.HasFlag(NodeConditions.Left)
-            ? NodeChanges.Gone(ready, hasExclusiveTasks: false, Now)!
+            ? NodeChanges.Left(ready, hasExclusiveTasks: false, Now)!
             : NodeChanges.Lost(ready, expected.HasFlag(NodeConditions.NoDaemon), Now)!;
         if (expected.HasFlag(NodeConditions.Fenced))
             down = down with { Status = down.Status.AsFenced() };
@@ -69,7 +69,7 @@ internal sealed class ReleasedTextTests
         static object Decisions(TaskStatus status)
         {
             var task = TaskWith(status);
-            return (TaskEnds.Counts(task), FailureCauses.IsDegraded(task), FailureCauses.ContainerOf(task), status.Details.IsOutOfMemory);
+            return (TaskEnds.CountsAsFailure(task), FailureCauses.IsDegraded(task), FailureCauses.ContainerOf(task), status.Details.IsOutOfMemory);
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class ReleasedTextTests
     public void A_refused_host_path()
     {
         var refusal = new RuntimeException(RuntimeFailure.Rejected, "bind source path does not exist: /srv/pg/wal");
-        var path = EngineFailures.RefusedPath(refusal, [Bind("/srv/pg"), Bind("/srv/pg/wal/"), Bind("/srv/web")]);
+        var path = EngineFailures.RejectedPath(refusal, [Bind("/srv/pg"), Bind("/srv/pg/wal/"), Bind("/srv/web")]);
         var old = new TaskStatus { Error = refusal.Message };
 
         Assert.That(path, Is.EqualTo("/srv/pg/wal"));
@@ -88,14 +88,14 @@ internal sealed class ReleasedTextTests
         static Mount Bind(string source) => new() { Type = MountType.Bind, Source = source, Target = "/data" };
     }
 
-    [TestCase("checking that the task keeps running before it receives requests", TrialHolder.Node)]
-    [TestCase("the leader checks that the task listens and keeps running", TrialHolder.Leader)]
-    [TestCase("starting", TrialHolder.None)]
-    public void A_trial(string released, TrialHolder holder)
+    [TestCase("checking that the task keeps running before it receives requests", TrialKind.Node)]
+    [TestCase("the leader checks that the task listens and keeps running", TrialKind.Leader)]
+    [TestCase("starting", TrialKind.None)]
+    public void A_trial(string released, TrialKind holder)
     {
         var old = new TaskStatus { State = TaskState.Starting, Message = released };
         foreach (var status in new[] { old, old with { Message = Reworded, StoredTrial = holder } })
-            Assert.That((status.Trial, LeaderTrials.Holds(TaskWith(status))), Is.EqualTo((holder, holder == TrialHolder.Leader)));
+            Assert.That((status.Trial, LeaderTrials.IsOnTrial(TaskWith(status))), Is.EqualTo((holder, holder == TrialKind.Leader)));
     }
 
     [TestCase(Formats.DataSafety)]
@@ -107,7 +107,7 @@ internal sealed class ReleasedTextTests
         var node = plane.AddNode("one");
         plane.AddService("web", 1);
         plane.Settle();
-        var status = new TaskStatus { State = TaskState.Failed, StoredTrial = TrialHolder.Node, HasUnappliedUploads = true }
+        var status = new TaskStatus { State = TaskState.Failed, StoredTrial = TrialKind.Node, HasUnappliedUploads = true }
             .WithError(ReleasedTexts.HostShutdown, TaskError.Of(TaskErrorKind.HostEvent));
         var update = new TaskStatusUpdate { TaskId = plane.State.Tasks.Values.Single().Id, Status = status };
 

@@ -16,9 +16,9 @@ internal sealed class StrayTaskTests
         old.Run();
         old.Fail("stop", RuntimeFailure.Unavailable);
         old.Drop();
-        Assert.That(StrayTasks.Block([old.View], writer), Is.True);
+        Assert.That(StrayTasks.BlockStart([old.View], writer), Is.True);
 
         old.After(TimeSpan.FromSeconds(1));
-        Assert.That(StrayTasks.Block([old.View], writer), Is.False);
+        Assert.That(StrayTasks.BlockStart([old.View], writer), Is.False);
     }
 }

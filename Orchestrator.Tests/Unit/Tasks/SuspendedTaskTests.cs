@@ -16,7 +16,7 @@ internal sealed class SuspendedTaskTests
         rig.Runtime.Exit(Id, 0, "setup");
         await SuspendAsync(rig, pod);
 
-        await rig.UntilAsync("it serves", () => rig.StatusOf(1)!.Serves, step: 1);
+        await rig.UntilAsync("it serves", () => rig.StatusOf(1)!.IsServing, step: 1);
         Assert.That(
             string.Join(',', rig.Runtime.CallsOf("start", "stop")),
             Is.EqualTo("start _pause,start setup,start a,start main,stop main,stop a,start a,start main"));
@@ -40,7 +40,7 @@ internal sealed class SuspendedTaskTests
         await rig.UntilAsync("the backup is cancelled", () => life.IsCancellationRequested, step: 1);
         restic.SetResult();
         await backup;
-        await rig.UntilAsync("it serves", () => rig.StatusOf(1)!.Serves);
+        await rig.UntilAsync("it serves", () => rig.StatusOf(1)!.IsServing);
         Assert.That(overlaps, Is.False);
         Assert.That(
             () => rig.Runners.StoppedReads.RunAsync("data", SaveAsync, CancellationToken.None),

@@ -14,9 +14,9 @@ public sealed class TaskClockTests
         {
             Status = new TaskStatus { State = TaskState.Preparing }, RetryAt = Now.AddHours(1),
         };
-        Assert.That(TaskStepper.Next(task, ContainerFinding.Absent, Now), Is.InstanceOf<Step.Prepare>());
+        Assert.That(TaskStepper.Next(task, InspectResult.Absent, Now), Is.InstanceOf<Step.Prepare>());
         Assert.That(
-            TaskStepper.Next(task with { RetryAt = Now.AddSeconds(8) }, ContainerFinding.Absent, Now),
+            TaskStepper.Next(task with { RetryAt = Now.AddSeconds(8) }, InspectResult.Absent, Now),
             Is.InstanceOf<Step.Wait>());
     }
 

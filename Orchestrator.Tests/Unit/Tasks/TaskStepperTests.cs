@@ -84,7 +84,7 @@ internal sealed class TaskStepperTests
     {
         var story = new TaskStory(Listener()) { Listens = false };
         story.Run();
-        story.View = story.View with { Seen = ContainerFinding.Of(Running with { Pid = 0 }) };
+        story.View = story.View with { Seen = InspectResult.Of(Running with { Pid = 0 }) };
         Assert.That(story.Run(), Is.EqualTo("inspect probe retry(50)"));
     }
 
@@ -331,7 +331,7 @@ internal sealed class TaskStepperTests
     [TestCase(TaskState.Running, "locate running")]
     public void A_running_container_of_an_assigned_task_is_adopted(TaskState known, string steps)
     {
-        var story = new TaskStory(Assignments.Of() with { Known = new TaskStatus { State = known } });
+        var story = new TaskStory(Assignments.Of() with { StoredStatus = new TaskStatus { State = known } });
 
         story.Container = Running;
         Assert.That(story.Look(), Is.EqualTo(steps));
@@ -341,7 +341,7 @@ internal sealed class TaskStepperTests
     [Test]
     public void A_task_that_exited_while_the_daemon_was_down_reports_its_exit_code()
     {
-        var story = new TaskStory(Assignments.Of() with { Known = new TaskStatus { State = TaskState.Preparing } });
+        var story = new TaskStory(Assignments.Of() with { StoredStatus = new TaskStatus { State = TaskState.Preparing } });
 
         Assert.That(story.RunWith(Exited with { ExitCode = 5 }), Is.EqualTo("locate ready starting failed"));
         Assert.That(story.Status.Error, Is.EqualTo("task: non-zero exit (5)"));
@@ -352,7 +352,7 @@ internal sealed class TaskStepperTests
     [TestCase(TaskState.Orphaned)]
     public void A_task_that_has_ended_for_the_managers_is_not_started(TaskState known)
     {
-        var story = new TaskStory(Assignments.Of() with { Known = new TaskStatus { State = known } });
+        var story = new TaskStory(Assignments.Of() with { StoredStatus = new TaskStatus { State = known } });
 
         Assert.That(story.Run(), Is.Empty);
         Assert.That(story.RunWith(null), Is.Empty);
@@ -383,7 +383,7 @@ internal sealed class TaskStepperTests
     [Test]
     public void A_leftover_container_is_stopped_and_removed()
     {
-        var view = new TaskAndContainer(TaskRecord.Leftover(Assignments.Id(9), "c9"), ContainerFinding.Unknown);
+        var view = new TaskAndContainer(TaskRecord.Leftover(Assignments.Id(9), "c9"), InspectResult.Unknown);
 
         Assert.That(
             TaskStepper.Next(view.Task, view.Seen, DateTimeOffset.UnixEpoch),

@@ -13,7 +13,7 @@ internal sealed class TaskStory
     private readonly List<string> _trace = [];
 
     public TaskStory(Assignment? wanted = null) =>
-        View = new TaskAndContainer(TaskRecord.New(wanted ?? Assignments.Of()), ContainerFinding.Absent);
+        View = new TaskAndContainer(TaskRecord.New(wanted ?? Assignments.Of()), InspectResult.Absent);
 
     public TaskAndContainer View { get; set; }
 
@@ -71,8 +71,8 @@ internal sealed class TaskStory
                         _trace.Add($"retry({(until - Now).TotalMilliseconds:0})");
                     return Trace();
                 case Step.Report report:
-                    _trace.Add(report.Status.State.Word());
-                    Apply(TaskProgress.Took(View, report));
+                    _trace.Add(report.Status.State.Name());
+                    Apply(TaskProgress.ApplyReport(View, report));
                     break;
                 case Step.Call call:
                     Execute(call);
@@ -91,7 +91,7 @@ internal sealed class TaskStory
     /// <summary>Simulates a runtime event, which makes the task inspect its container again.</summary>
     public string Look()
     {
-        View = View with { Seen = ContainerFinding.Unknown };
+        View = View with { Seen = InspectResult.Unknown };
         return Run();
     }
 
@@ -102,7 +102,7 @@ internal sealed class TaskStory
             Task = View.Task.Merge(View.Task.Assignment with
             {
                 Desired = desired,
-                Known = new TaskStatus { State = known },
+                StoredStatus = new TaskStatus { State = known },
             }),
         };
         return Run();

@@ -15,7 +15,7 @@ internal sealed class WorkerRig : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TestPki _pki = new();
     private readonly RuntimeCalls _calls;
-    private readonly ContainerDirectory _directory;
+    private readonly ContainerLister _directory;
     private readonly RunnerTable _runners;
     private Task _work = Task.CompletedTask;
 
@@ -35,10 +35,10 @@ internal sealed class WorkerRig : IAsyncDisposable
             Loggers = NullLoggerFactory.Instance,
             Network = Network,
             IsHostStopping = (_, _) => Task.FromResult(IsHostStopping),
-            Chance = new Chance(() => 0),
+            Chance = new Randomness(() => 0),
         };
         Context = context;
-        _directory = new ContainerDirectory(Runtime, Clock);
+        _directory = new ContainerLister(Runtime, Clock);
         _calls = new RuntimeCalls(context, _directory, () => new NodeDescription { Hostname = "alpha" });
         _runners = new RunnerTable(context, _calls, new TaskRunnerEvents
         {

@@ -192,8 +192,8 @@ internal sealed class WorkerTests
         rig.Runtime.Add(Container(1, ContainerState.Running));
         rig.Runtime.Add(Container(2, ContainerState.Exited) with { ExitCode = 4 });
         rig.Runtime.Add(Container(3, ContainerState.Running));
-        var first = TaskRecord.New(Assignments.Of(1) with { Known = new TaskStatus { State = TaskState.Preparing } });
-        var second = TaskRecord.New(Assignments.Of(2) with { Known = new TaskStatus { State = TaskState.Running } });
+        var first = TaskRecord.New(Assignments.Of(1) with { StoredStatus = new TaskStatus { State = TaskState.Preparing } });
+        var second = TaskRecord.New(Assignments.Of(2) with { StoredStatus = new TaskStatus { State = TaskState.Running } });
 
         await rig.StartAsync(first, second);
         await rig.UntilAsync(1, TaskState.Running);
@@ -224,7 +224,7 @@ internal sealed class WorkerTests
 
     [TestCase(false, TestName = "A_copy_of_a_tasks_container_is_stopped_and_the_task_runs_on")]
     [TestCase(true, TestName = "A_copy_of_a_tasks_container_is_not_taken_for_it_after_a_restart")]
-    public async Task Doubles(bool isRestored)
+    public async Task DuplicateStopper(bool isRestored)
     {
         await using var rig = new WorkerRig();
         var own = Container(1, ContainerState.Running);
@@ -232,7 +232,7 @@ internal sealed class WorkerTests
         rig.Runtime.Add(own with { ContainerId = "copy" });
         var wanted = Assignments.Of(1) with
         {
-            Known = new TaskStatus { State = TaskState.Running, Container = new ContainerStatus { ContainerId = own.ContainerId } },
+            StoredStatus = new TaskStatus { State = TaskState.Running, Container = new ContainerStatus { ContainerId = own.ContainerId } },
         };
         await rig.StartAsync(isRestored ? [TaskRecord.New(wanted)] : []);
 
@@ -255,7 +255,7 @@ internal sealed class WorkerTests
         Drain(rig.Outbox);
 
         rig.Worker.Apply(Assignments.Complete(
-            9, Assignments.Of(1), Assignments.Of(2) with { Known = rig.StatusOf(2)! }));
+            9, Assignments.Of(1), Assignments.Of(2) with { StoredStatus = rig.StatusOf(2)! }));
 
         var report = rig.Outbox.Take();
         Assert.That(report!.Updates.Select(update => update.TaskId), Is.EqualTo(new[] { Assignments.Id(1) }));
@@ -324,7 +324,7 @@ internal sealed class WorkerTests
         rig.Runtime.Before = (call, _) =>
             call == $"prepare {Assignments.Id(1)}" ? pulled.Task
             : call == $"prepare {Assignments.Id(2)}" && rig.StatusOf(1)?.State != TaskState.Running
-                ? throw new RuntimeException(RuntimeFailure.NotYet, "waiting for s")
+                ? throw new RuntimeException(RuntimeFailure.Pending, "waiting for s")
                 : Task.CompletedTask;
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of(), Assignments.Of(2) with
         {
@@ -352,8 +352,8 @@ internal sealed class WorkerTests
                 await checking.Task;
             if (call != $"prepare {Assignments.Id(2)}" || !checking.TrySetResult())
                 return;
-            await started.Task; // so the NotYet result is stale when it arrives
-            throw new RuntimeException(RuntimeFailure.NotYet, "waiting for s");
+            await started.Task; // so the Pending result is stale when it arrives
+            throw new RuntimeException(RuntimeFailure.Pending, "waiting for s");
         };
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of(), Assignments.Of(2) with
         {

@@ -75,7 +75,7 @@ public sealed class CanaryLoopTests
     {
         Start(replicas: 2);
         await RunAsync(10, new(10, 10), new(90, 0));
-        Assert.That(_plane.State.Events.Behind(EventPlace.Beginning).Select(one => one.Attributes.GetValueOrDefault("message", "")),
+        Assert.That(_plane.State.Events.After(EventCursor.Start).Select(one => one.Attributes.GetValueOrDefault("message", "")),
             Has.One.StartsWith("canary rolled back: ").And.Some.Contains("canary 30 of 30 = 100%, old revision 0 of 270"));
     }
 

@@ -36,7 +36,7 @@ public sealed class PushContentTests
     {
         using var reading = new CancellationTokenSource();
         Assert.That(
-            async () => await PushContent.EndFirstAsync(_ => throw new IOException("cut"), reading, default, default),
+            async () => await PushContent.WriteBodyAsync(_ => throw new IOException("cut"), reading, default, default),
             Throws.InstanceOf<IOException>());
         Assert.That(() => reading.IsCancellationRequested, Is.True.After(20).Seconds.PollEvery(5).MilliSeconds);
     }
@@ -54,6 +54,6 @@ public sealed class PushContentTests
 
     private static Task WriteAsync(
         CancellationTokenSource reading, CancellationTokenSource unread, CancellationTokenSource call) =>
-        PushContent.EndFirstAsync(
+        PushContent.WriteBodyAsync(
             ct => new TaskCompletionSource().Task.WaitAsync(ct), reading, unread.Token, call.Token);
 }

@@ -115,8 +115,8 @@ internal sealed class KernelCountersTests
         var hangs = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _runtime.Before = (_, ct) => hangs.Task.WaitAsync(ct);
         var sampling = SampleAsync(known, Run(2));
-        await _time.UntilTimerAsync(TaskSampler.RuntimeLimit);
-        _time.Advance(TaskSampler.RuntimeLimit);
+        await _time.UntilTimerAsync(TaskSampler.RuntimeTimeout);
+        _time.Advance(TaskSampler.RuntimeTimeout);
         Assert.That((await sampling).Single().TaskId, Is.EqualTo(known.TaskId));
     }
 

@@ -36,7 +36,7 @@ internal sealed class ImageVolumeTests
     {
         var cluster = new VolumeCluster(Formats.DataSafety);
         var task = cluster.Plane.Running(cluster.Create("db", VolumeCluster.Named("db"))).Single();
-        var node = new TaskStory(cluster.AssignmentOf(task) with { Known = new() })
+        var node = new TaskStory(cluster.AssignmentOf(task) with { StoredStatus = new() })
         {
             OnStart = container => container with { AnonymousVolumes = ["/db/data"] },
         };

@@ -22,7 +22,7 @@ internal sealed class MovingCluster
 
     public Dictionary<string, TransferStatus> Transfers { get; } = [];
 
-    public VolumeMove Move => MoveRecords.AllIn(State).MaxBy(move => (!move.IsOver, move.Meta.Version))!;
+    public VolumeMove Move => MoveRecords.AllIn(State).MaxBy(move => (!move.IsFinished, move.Meta.Version))!;
 
     public void Start(string volume, string target, string? source = null) => Cluster.Plane.Apply(
     [
@@ -49,7 +49,7 @@ internal sealed class MovingCluster
             if (!changes.IsEmpty && (isConfirmed || isApplied))
                 plane.Apply([.. changes]);
             if ((changes.IsEmpty || isConfirmed) && command is not (TransferCommand.None or TransferCommand.Close))
-                Transfers[id] = command == TransferCommand.Open ? new() { ActiveAt = plane.Now } : Transfers[id].Beginning(command, plane.Now);
+                Transfers[id] = command == TransferCommand.Open ? new() { ActiveAt = plane.Now } : Transfers[id].Starting(command, plane.Now);
         }
         foreach (var node in State.Nodes.Values)
             if (DrainMoves.Next(State, node, plane.Ids.Next(), plane.Now) is { IsEmpty: false } changes)

@@ -23,7 +23,7 @@ internal sealed class SuspensionTests
     public void The_lease_is_renewed_up_to_the_maximum_downtime()
     {
         var cluster = Held();
-        var (view, limits) = (AssignmentView.Nothing, new List<double>());
+        var (view, limits) = (AssignmentView.Empty, new List<double>());
         for (var round = 0; round < 4; round++)
         {
             Reconcile(cluster);

@@ -85,7 +85,7 @@ public sealed class TreeSyncTests
         foreach (var guard in new[] { TimeSpan.FromDays(1), TimeSpan.FromDays(-1), TimeSpan.FromDays(-1) })
         {
             var read = 0;
-            Send(new TreePass(TimeProvider.System, bytes => read += bytes) { Guard = guard });
+            Send(new TreePass(TimeProvider.System, bytes => read += bytes) { MinStampAge = guard });
             reads.Add(read);
         }
         Assert.That(reads, Is.EqualTo([Block, Block, 0]));
@@ -211,7 +211,7 @@ public sealed class TreeSyncTests
 
     /// <summary>Trusts every stamp, so a change must follow <see cref="AwaitTick"/>.</summary>
     private byte[] Send(bool isFinal = false, Action? during = null) =>
-        Send(new TreePass(TimeProvider.System, _ => during?.Invoke()) { IsFinal = isFinal, Guard = TimeSpan.FromDays(-1) });
+        Send(new TreePass(TimeProvider.System, _ => during?.Invoke()) { IsFinal = isFinal, MinStampAge = TimeSpan.FromDays(-1) });
 
     private byte[] Send(TreePass pass)
     {

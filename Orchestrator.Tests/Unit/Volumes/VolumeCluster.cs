@@ -114,7 +114,7 @@ internal sealed class VolumeCluster
     public string ReasonOf(ServiceId id) => Plane.Wanted(id).Single(task => task.NodeId is null).Status.Error;
 
     public Assignment AssignmentOf(ServiceTask task) => AssignmentDiff
-        .Between(AssignmentView.Nothing, State, task.NodeId!.Value, _ => false).Put.Single(one => one.TaskId == task.Id);
+        .Between(AssignmentView.Empty, State, task.NodeId!.Value, _ => false).Put.Single(one => one.TaskId == task.Id);
 
     public void Report(ServiceTask task, TaskState state)
     {

@@ -21,8 +21,8 @@ public sealed class VolumeCommandTests
     public void A_volume_in_use_is_neither_removed_nor_reset()
     {
         _cluster.CreateOnA("db", Named("data"));
-        Assert.Throws<BackupRunException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
-        Assert.That(Assert.Throws<BackupRunException>(() => _cluster.Write("data", writes => writes.Reset()))!.Message, Does.Contain("in use by task db.1"));
+        Assert.Throws<StorageException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
+        Assert.That(Assert.Throws<StorageException>(() => _cluster.Write("data", writes => writes.Reset()))!.Message, Does.Contain("in use by task db.1"));
     }
 
     [Test]
@@ -150,7 +150,7 @@ public sealed class VolumeCommandTests
             Mode = new() { Kind = ModeKind.ReplicatedJob, TotalCompletions = 1 },
             Labels = spec.Labels.Add("swarmnet.schedule", "0 3 * * *"),
         });
-        Assert.Throws<BackupRunException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
+        Assert.Throws<StorageException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
     }
 
     [Test]
@@ -160,7 +160,7 @@ public sealed class VolumeCommandTests
         var before = _cluster.State;
         var db = _cluster.Create("db", Named("data"), change: spec => Only(spec, "a"));
         Assert.That(SpecWarnings.Of(_cluster.State.Service(db)!.Spec, before)!.Single(), Does.StartWith("volume data is on node b"));
-        Assert.That(VolumeDiagnosis.Of(_cluster.State).Single().What, Is.EqualTo("node b has an unused volume named data"));
+        Assert.That(VolumeDiagnosis.Of(_cluster.State).Single().Summary, Is.EqualTo("node b has an unused volume named data"));
     }
 
     [Test]

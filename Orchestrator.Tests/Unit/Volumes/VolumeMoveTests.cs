@@ -431,7 +431,7 @@ public sealed class VolumeMoveTests
             {
                 _moves.Start("data", target);
             }
-            catch (BackupRunException)
+            catch (StorageException)
             {
                 // A move is under way, or a node is unavailable.
             }
@@ -452,5 +452,5 @@ public sealed class VolumeMoveTests
     private void FailTransfer(string node) => _moves.Transfers[_moves.Move.Id] =
         _moves.Transfers[_moves.Move.Id] with { Error = "fault", IsFatal = true, FailedNode = new(node) };
 
-    private static string RefusalOf(Action request) => Assert.Throws<BackupRunException>(() => request())!.Message;
+    private static string RefusalOf(Action request) => Assert.Throws<StorageException>(() => request())!.Message;
 }

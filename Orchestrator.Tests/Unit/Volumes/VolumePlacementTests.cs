@@ -39,7 +39,7 @@ public sealed class VolumePlacementTests
         _cluster.Update(db, spec => Only(Mounting(spec, Named("other")), "b"));
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("b"));
         var service = _cluster.State.Service(db)! with { UpdateStatus = new() { From = 1 } };
-        _cluster.Plane.Apply([.. Revisions.Back(_cluster.State, service, Revisions.AskedFor, _cluster.Plane.Now)]);
+        _cluster.Plane.Apply([.. Revisions.RollBack(_cluster.State, service, Revisions.RollbackRequested, _cluster.Plane.Now)]);
         _cluster.Run();
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("a"));
         Assert.That(_cluster.Copies, Is.EqualTo(["data a", "other b"]));

@@ -65,7 +65,7 @@ public sealed class VolumeRecoveryTests
         var newest = Current;
         Restore(_backup);
         _cluster.Plane.Apply([.. BackupScheduler.AfterRestore(State, _cluster.Plane.Now, "restored")]);
-        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Plane.ChangeNode("b", PendingReports.MarkUnreported);
         _cluster.Set(NodeState.Down, "b");
 
         _cluster.Scale(_db, 1);
@@ -156,7 +156,7 @@ public sealed class VolumeRecoveryTests
         Connect("a");
         Assert.That(CanStartOnA(), Is.False);
         Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.Contain("has a newer copy"));
-        Assert.That(VolumeDiagnosis.Of(State).Single().What, Does.Contain("has a newer copy"));
+        Assert.That(VolumeDiagnosis.Of(State).Single().Summary, Does.Contain("has a newer copy"));
 
         _cluster.Scale(_db, 0);
         _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"], "data"));
@@ -212,7 +212,7 @@ public sealed class VolumeRecoveryTests
         SwitchTo("b");
         StoreIdentities("abc");
         Restore(_backup);
-        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Plane.ChangeNode("b", PendingReports.MarkUnreported);
         _cluster.Set(NodeState.Down, "b");
         Connect("a");
         _cluster.Remove(_db);
@@ -245,7 +245,7 @@ public sealed class VolumeRecoveryTests
     public void A_removal_in_the_backup_spares_a_volume_that_was_created_later()
     {
         _cluster.Remove(_db);
-        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Plane.ChangeNode("b", PendingReports.MarkUnreported);
         _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
         CompleteRemovals("a");
         _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
@@ -332,7 +332,7 @@ public sealed class VolumeRecoveryTests
         StoreIdentities("b");
         var newest = Current;
         Restore(_backup);
-        _cluster.Plane.ChangeNode("b", PendingReports.Awaited);
+        _cluster.Plane.ChangeNode("b", PendingReports.MarkUnreported);
         _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
         _cluster.Write("data", writes => writes.Remove(node: null, onlyStale: false));
         Connect("b");
@@ -561,7 +561,7 @@ public sealed class VolumeRecoveryTests
     private void RestoreWithoutNodeA(ArrayBufferWriter<byte> backup)
     {
         Restore(backup);
-        _cluster.Plane.ChangeNode("a", PendingReports.Awaited);
+        _cluster.Plane.ChangeNode("a", PendingReports.MarkUnreported);
         _cluster.Set(NodeState.Down, "a");
     }
 

@@ -80,10 +80,10 @@ public sealed class WebUiServerTests
     public async Task A_token_ends()
     {
         var token = await TokenAsync();
-        await _host.ApplyAsync(Change.Update(_host.State.PageTokens.Values.Single() with { ExpiresAt = DateTimeOffset.UnixEpoch }));
+        await _host.ApplyAsync(Change.Update(_host.State.WebUiTokens.Values.Single() with { ExpiresAt = DateTimeOffset.UnixEpoch }));
         Assert.That((int)(await SendAsync("/api/nodes", token)).StatusCode, Is.EqualTo(401));
         await TokenAsync();
-        Assert.That(_host.State.PageTokens, Has.Count.EqualTo(1), "what has ended is forgotten");
+        Assert.That(_host.State.WebUiTokens, Has.Count.EqualTo(1), "what has ended is forgotten");
     }
 
     /// <summary>With these a host could join, or the state could be taken away.</summary>
@@ -337,7 +337,7 @@ public sealed class WebUiServerTests
         _server = await WebUiServer.StartAsync(context, _host.Context, _certificate);
         _client = new HttpClient(new SocketsHttpHandler { UseCookies = false })
         {
-            BaseAddress = new Uri(_host.Context.Page!.Address), Timeout = ApiHost.Patience,
+            BaseAddress = new Uri(_host.Context.WebUi!.Address), Timeout = ApiHost.Patience,
         };
     }
 

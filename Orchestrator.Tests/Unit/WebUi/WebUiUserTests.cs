@@ -39,7 +39,7 @@ public sealed class WebUiUserTests
         _server = await WebUiServer.StartAsync(context, _host.Context, _certificate);
         _client = new HttpClient(new SocketsHttpHandler { UseCookies = false })
         {
-            BaseAddress = new Uri(_host.Context.Page!.Address), Timeout = ApiHost.Patience,
+            BaseAddress = new Uri(_host.Context.WebUi!.Address), Timeout = ApiHost.Patience,
         };
         await _host.CreateNamespaceAsync("blue");
         await _host.CreateNamespaceAsync("green");

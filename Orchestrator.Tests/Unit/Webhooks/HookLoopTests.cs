@@ -38,7 +38,7 @@ public sealed class HookLoopTests
         var web = await host.CreateServiceAsync("web");
         await ReceivedAsync(1);
         var got = receiver.Events.Single();
-        var place = host.State.Events.FirstBehind(Core.Model.EventPlace.Behind(web.Meta.Version - 1))!.Place.ToString();
+        var place = host.State.Events.FirstAfter(Core.Model.EventCursor.After(web.Meta.Version - 1))!.Cursor.ToString();
         Assert.That(got.Text, Is.EqualTo("swarmnet.service.create web"));
         Assert.That((got.Id, (string)got.Json["specversion"]!, (string)got.Json["source"]!),
             Is.EqualTo((place, "1.0", "/swarmnet/cluster1")));
@@ -59,7 +59,7 @@ public sealed class HookLoopTests
         {
             await host.CreateServiceAsync("a");
             await ReceivedAsync(1);
-            await Eventually.True("the written place", () => host.State.Hooks.Values.Single().Progress.Past.Length == 1);
+            await Eventually.True("the written place", () => host.State.Hooks.Values.Single().Progress.History.Length == 1);
         }
         await host.CreateServiceAsync("b");
         await host.CreateServiceAsync("c");
@@ -86,7 +86,7 @@ public sealed class HookLoopTests
         Assert.That((await host.PostAsync($"/hooks/alarm/redeliver?place={delivered["Place"]}", "")).Status, Is.EqualTo(200));
         await ReceivedAsync(3);
         // Until the progress is stored, any change to the webhook would deliver the event once more.
-        await Eventually.True("the written place", () => host.State.Hooks.Values.Single().Progress.Again.IsEmpty);
+        await Eventually.True("the written place", () => host.State.Hooks.Values.Single().Progress.Redeliveries.IsEmpty);
         Assert.That((await host.PostAsync($"/hooks/alarm/redeliver?from={receiver.Events.First().Id}", "")).Status, Is.EqualTo(200));
         await ReceivedAsync(5);
         Assert.That(receiver.Events.Select(one => (string)one.Json["subject"]!), Is.EqualTo(new[] { "a", "b", "b", "a", "b" }));
@@ -217,7 +217,7 @@ public sealed class HookLoopTests
         public LeadingLoop(ApiHost host, TimeProvider clock, IPlugins plugins)
         {
             _sender = new HookSender(() => [], clock);
-            var context = new HookContext(host.Store, host.Proposer, _sender, clock) { Chance = new Chance(() => 0), Plugins = plugins };
+            var context = new HookContext(host.Store, host.Proposer, _sender, clock) { Chance = new Randomness(() => 0), Plugins = plugins };
             _loop = new HookLoop(context, NullLogger.Instance).RunAsync(_end.Token);
         }
 

@@ -7,9 +7,9 @@ namespace Orchestrator.Tests.Unit.Webhooks;
 public sealed class HookPlanTests
 {
     private static readonly DateTimeOffset Start = new(2026, 11, 20, 17, 0, 0, TimeSpan.Zero);
-    private static readonly HookAnswer Accepted = new(200, "");
-    private static readonly HookAnswer Unreachable = new(0, "connection refused");
-    private static readonly HookAnswer Refused = new(500, "it refuses");
+    private static readonly HookResult Accepted = new(200, "");
+    private static readonly HookResult Unreachable = new(0, "connection refused");
+    private static readonly HookResult Refused = new(500, "it refuses");
 
     private readonly List<string> sent = [];
     private EventLog log = EventLog.Empty;
@@ -19,7 +19,7 @@ public sealed class HookPlanTests
     private DateTimeOffset now;
 
     /// <summary>The receiver's response for each event cursor.</summary>
-    private Func<string, HookAnswer> answer = null!;
+    private Func<string, HookResult> answer = null!;
 
     [SetUp]
     public void Begin()
@@ -34,8 +34,8 @@ public sealed class HookPlanTests
     {
         AddEvents("a", "b", "other", "a");
         Assert.That(Run(), Is.EqualTo("1-0 2-0 4-0"));
-        Assert.That(progress.Done.ToString(), Is.EqualTo("4-0"));
-        Assert.That(progress.Past.Select(one => $"{one.Place} {one.Outcome} {one.Tries}"),
+        Assert.That(progress.Cursor.ToString(), Is.EqualTo("4-0"));
+        Assert.That(progress.History.Select(one => $"{one.Cursor} {one.Outcome} {one.Attempts}"),
             Is.EqualTo(new[] { "1-0 Delivered 1", "2-0 Delivered 1", "4-0 Delivered 1" }));
         Assert.That(Run(), Is.Empty);
     }
@@ -49,16 +49,16 @@ public sealed class HookPlanTests
         var pauses = new List<double>();
         for (var i = 0; i < 12; i++)
         {
-            pauses.Add((progress.Stuck!.NextTry!.Value - now).TotalSeconds);
-            now = progress.Stuck.NextTry.Value;
+            pauses.Add((progress.Blocking!.NextAttempt!.Value - now).TotalSeconds);
+            now = progress.Blocking.NextAttempt.Value;
             Run();
         }
         Assert.That(pauses, Is.EqualTo(new[] { 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600 }));
-        Assert.That(progress.Aside, Is.Empty, "the address is away, not one event bad");
+        Assert.That(progress.Deferred, Is.Empty, "the address is away, not one event bad");
         answer = _ => Accepted;
-        now = progress.Stuck!.NextTry!.Value;
+        now = progress.Blocking!.NextAttempt!.Value;
         Assert.That(Run(), Is.EqualTo("1-0 2-0 3-0 4-0"));
-        Assert.That(progress.Past[0].Tries, Is.EqualTo(14));
+        Assert.That(progress.History[0].Attempts, Is.EqualTo(14));
     }
 
     [Test]
@@ -69,7 +69,7 @@ public sealed class HookPlanTests
         answer = place =>
         {
             if (failures-- > 0)
-                return HookAnswer.Outage("connection refused");
+                return HookResult.Outage("connection refused");
             accepted.Add(place);
             return Accepted;
         };
@@ -85,7 +85,7 @@ public sealed class HookPlanTests
     public void A_throttled_receiver_gets_no_request_before_its_time()
     {
         AddEvents("a", "b", "c");
-        answer = _ => new HookAnswer(429, "slow down") { IsOutage = true, Pause = TimeSpan.FromMinutes(30) };
+        answer = _ => new HookResult(429, "slow down") { IsOutage = true, RetryAfter = TimeSpan.FromMinutes(30) };
         var requests = new List<double>();
         for (; requests.Count < 6; now = wakeAt!.Value)
             requests.AddRange(Run().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(_ => (now - Start).TotalMinutes));
@@ -125,7 +125,7 @@ public sealed class HookPlanTests
         answer = _ =>
         {
             requests.Add((now - Start).TotalSeconds);
-            return Refused with { Status = 429, Pause = TimeSpan.FromSeconds(90) };
+            return Refused with { Status = 429, RetryAfter = TimeSpan.FromSeconds(90) };
         };
         for (Run(); now - Start < TimeSpan.FromSeconds(360); Run())
             now = wakeAt!.Value;
@@ -142,14 +142,14 @@ public sealed class HookPlanTests
         Assert.That(Run(), Is.EqualTo("1-0"));
         Assert.That(RunLater(), Is.EqualTo("1-0"));
         Assert.That(RunLater(), Is.EqualTo("1-0 2-0 4-0"), "after three tries the others are tried");
-        Assert.That(progress.Aside.Single(), Has.Property("Subject").EqualTo("bad").And.Property("Tries").EqualTo(3));
+        Assert.That(progress.Deferred.Single(), Has.Property("Subject").EqualTo("bad").And.Property("Tries").EqualTo(3));
 
         AddEvents("bad", "a");
         Assert.That(Run(), Is.EqualTo("6-0"), "what is of the same object waits");
         answer = _ => Accepted;
-        now = progress.Aside.Single().NextTry!.Value;
+        now = progress.Deferred.Single().NextAttempt!.Value;
         Assert.That(Run(), Is.EqualTo("1-0 3-0 5-0"), "in its order");
-        Assert.That(progress.Aside, Is.Empty);
+        Assert.That(progress.Deferred, Is.Empty);
         AddEvents("bad");
         Assert.That(Run(), Is.EqualTo("7-0"));
     }
@@ -162,10 +162,10 @@ public sealed class HookPlanTests
         Run();
         RunLater();
         RunLater();
-        Assert.That(progress.Stuck!.Tries, Is.EqualTo(3));
+        Assert.That(progress.Blocking!.Attempts, Is.EqualTo(3));
         AddEvents("a");
         Assert.That(Run(), Is.EqualTo("1-0 2-0"), "at once, not at the next try of the other");
-        Assert.That(progress.Aside, Has.Length.EqualTo(1));
+        Assert.That(progress.Deferred, Has.Length.EqualTo(1));
     }
 
     [Test]
@@ -177,7 +177,7 @@ public sealed class HookPlanTests
         RunLater();
         Assert.That(RunLater(), Is.EqualTo("1-0"), "the second one was refused too");
         Assert.That(RunLater(), Is.EqualTo("1-0 5-0 2-0 3-0"));
-        Assert.That(progress.Aside.Select(one => $"{one.Subject} {one.Place}"), Is.EqualTo(new[] { "bad 1-0", "worse 2-0" }));
+        Assert.That(progress.Deferred.Select(one => $"{one.Subject} {one.Cursor}"), Is.EqualTo(new[] { "bad 1-0", "worse 2-0" }));
     }
 
     [Test]
@@ -198,10 +198,10 @@ public sealed class HookPlanTests
         string[] bad = [.. Enumerable.Range(0, 200).Select(number => $"bad{number}")];
         AddEvents([.. bad, "good", .. bad.Select(name => $"{name}too")]);
         answer = place => place == "201-0" ? Accepted : Refused;
-        for (Run(); progress.Done.Index < 201; Run())
+        for (Run(); progress.Cursor.Index < 201; Run())
             now = wakeAt!.Value;
         Assert.That(now - Start, Is.EqualTo(TimeSpan.FromSeconds(4)));
-        Assert.That(progress.Aside, Has.Length.EqualTo(200));
+        Assert.That(progress.Deferred, Has.Length.EqualTo(200));
     }
 
     [Test]
@@ -214,7 +214,7 @@ public sealed class HookPlanTests
         var came = now;
         AddEvents("good");
         answer = place => place == "21-0" ? Accepted : Refused;
-        for (Run(); progress.Done.Index < 21; Run())
+        for (Run(); progress.Cursor.Index < 21; Run())
             now = wakeAt!.Value;
         Assert.That(now - came, Is.LessThanOrEqualTo(TimeSpan.FromMinutes(2)));
     }
@@ -224,22 +224,22 @@ public sealed class HookPlanTests
     {
         AddEvents([.. Enumerable.Range(0, 1020).Select(number => $"bad{number}"), "good"]);
         answer = place => place == "1021-0" ? Accepted : Refused;
-        for (Run(); progress.Done.Index < 1021; Run())
+        for (Run(); progress.Cursor.Index < 1021; Run())
             now = wakeAt!.Value;
         Assert.That(now - Start, Is.InRange(TimeSpan.FromMinutes(15), TimeSpan.FromMinutes(45)));
-        Assert.That(progress.Past.Where(one => one.Outcome == HookOutcome.GivenUp).Select(one => one.Tries), Has.All.GreaterThan(5));
+        Assert.That(progress.History.Where(one => one.Outcome == HookOutcome.GivenUp).Select(one => one.Attempts), Has.All.GreaterThan(5));
     }
 
     [Test]
     public void Retry_After_is_capped_at_one_hour()
     {
         AddEvents("a");
-        answer = _ => Refused with { Pause = TimeSpan.FromSeconds(90) };
+        answer = _ => Refused with { RetryAfter = TimeSpan.FromSeconds(90) };
         Run();
-        Assert.That(progress.Stuck!.NextTry - now, Is.EqualTo(TimeSpan.FromSeconds(90)));
-        answer = _ => Refused with { Pause = TimeSpan.FromDays(3) };
+        Assert.That(progress.Blocking!.NextAttempt - now, Is.EqualTo(TimeSpan.FromSeconds(90)));
+        answer = _ => Refused with { RetryAfter = TimeSpan.FromDays(3) };
         RunLater();
-        Assert.That(progress.Stuck!.NextTry - now, Is.EqualTo(TimeSpan.FromHours(1)));
+        Assert.That(progress.Blocking!.NextAttempt - now, Is.EqualTo(TimeSpan.FromHours(1)));
     }
 
     [Test]
@@ -247,10 +247,10 @@ public sealed class HookPlanTests
     {
         AddEvents("a", "a");
         answer = place => place == "1-0" ? Refused : Accepted;
-        for (Run(); progress.Stuck is { } stuck; Run())
-            now = stuck.NextTry!.Value;
+        for (Run(); progress.Blocking is { } stuck; Run())
+            now = stuck.NextAttempt!.Value;
         Assert.That(now - Start, Is.InRange(TimeSpan.FromHours(24), TimeSpan.FromHours(24.2)));
-        Assert.That(progress.Past.Select(one => $"{one.Place} {one.Outcome} {one.Status} {one.Error}"),
+        Assert.That(progress.History.Select(one => $"{one.Cursor} {one.Outcome} {one.Status} {one.Error}"),
             Is.EqualTo(new[] { "1-0 GivenUp 500 it refuses", "2-0 Delivered 200 " }));
     }
 
@@ -263,10 +263,10 @@ public sealed class HookPlanTests
         now += TimeSpan.FromHours(30);
         AddEvents("b", "c");
         Run();
-        Assert.That(progress.Stuck!.Event, Is.EqualTo("daemon.history"));
+        Assert.That(progress.Blocking!.Event, Is.EqualTo("daemon.history"));
         answer = _ => Accepted;
         Assert.That(RunLater(), Is.EqualTo("2-0 3-0 4-0"), "2-0 stands for all until there");
-        Assert.That(progress.Past.Select(one => one.Event),
+        Assert.That(progress.History.Select(one => one.Event),
             Is.EqualTo(new[] { "daemon.history", "task.failed", "task.failed" }));
     }
 
@@ -275,11 +275,11 @@ public sealed class HookPlanTests
     {
         AddEvents("a", "b");
         Run();
-        progress = progress with { Again = [new EventPlace { Index = 1 }, new EventPlace { Index = 77 }] };
+        progress = progress with { Redeliveries = [new EventCursor { Index = 1 }, new EventCursor { Index = 77 }] };
         answer = _ => Unreachable;
         Assert.That(Run(), Is.EqualTo("1-0"));
-        Assert.That(progress.Past[^1], Has.Property("Outcome").EqualTo(HookOutcome.GivenUp));
-        Assert.That(progress.Again, Is.Empty);
+        Assert.That(progress.History[^1], Has.Property("Outcome").EqualTo(HookOutcome.GivenUp));
+        Assert.That(progress.Redeliveries, Is.Empty);
     }
 
     [Test]
@@ -287,14 +287,14 @@ public sealed class HookPlanTests
     {
         AddEvents("a");
         Run();
-        progress = progress with { Again = [new EventPlace { Index = 1 }] };
+        progress = progress with { Redeliveries = [new EventCursor { Index = 1 }] };
         answer = _ => Refused;
         Run();
         answer = _ => Accepted;
         AddEvents([.. Enumerable.Repeat("b", 50)]);
         Run();
-        Assert.That(progress.Past, Has.Length.EqualTo(21));
-        Assert.That(progress.Past[0].Outcome, Is.EqualTo(HookOutcome.GivenUp));
+        Assert.That(progress.History, Has.Length.EqualTo(21));
+        Assert.That(progress.History[0].Outcome, Is.EqualTo(HookOutcome.GivenUp));
     }
 
     [Test]
@@ -306,7 +306,7 @@ public sealed class HookPlanTests
         now += TimeSpan.FromHours(2);
         AddEvents("other");
         Assert.That(new HookPlan(log, Matches).LagsTooFar(new HookProgress()), Is.True);
-        Assert.That(new HookPlan(log, Matches).LagsTooFar(new HookProgress { Done = new EventPlace { Index = 2 } }), Is.False);
+        Assert.That(new HookPlan(log, Matches).LagsTooFar(new HookProgress { Cursor = new EventCursor { Index = 2 } }), Is.False);
     }
 
     private static bool Matches(ClusterEvent one) => one.Subject != "other";
@@ -317,14 +317,14 @@ public sealed class HookPlanTests
         foreach (var subject in subjects)
             log = log.With([new ClusterEvent
             {
-                Place = new EventPlace { Index = (log.Behind(EventPlace.Beginning).LastOrDefault()?.Place.Index ?? 0) + 1 },
+                Cursor = new EventCursor { Index = (log.After(EventCursor.Start).LastOrDefault()?.Cursor.Index ?? 0) + 1 },
                 At = now, Type = "task", Action = subject == "good" ? "running" : "failed", Subject = subject,
             }]);
     }
 
     private string RunLater()
     {
-        now = progress.Stuck!.NextTry!.Value;
+        now = progress.Blocking!.NextAttempt!.Value;
         return Run();
     }
 
@@ -341,12 +341,12 @@ public sealed class HookPlanTests
             (progress, wakeAt) = (step.Progress, step.WakeAt);
             if (step.Send is not { } send)
                 return string.Join(' ', sent);
-            var place = send.Event.Place.ToString();
+            var place = send.Event.Cursor.ToString();
             var response = answer(place);
-            if (send.Reason != HookReason.Probe || response.IsTaken)
+            if (send.Reason != HookReason.Probe || response.IsAccepted)
                 sent.Add(place);
             probing = probing.After(send, response, now);
-            progress = plan.After(progress, send, response, now, chance: 0);
+            progress = plan.After(progress, send, response, now, random: 0);
         }
     }
 }

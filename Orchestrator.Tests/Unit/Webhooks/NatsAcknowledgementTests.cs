@@ -19,6 +19,6 @@ public sealed class NatsAcknowledgementTests
     public void Only_a_streams_acknowledgement_counts_as_delivery(string reply, bool isTaken, bool isOutage)
     {
         var answer = NatsPublisher.ReadAcknowledgement(Encoding.UTF8.GetBytes(reply));
-        Assert.That((answer.IsTaken, answer.IsOutage), Is.EqualTo((isTaken, isOutage)));
+        Assert.That((answer.IsAccepted, answer.IsOutage), Is.EqualTo((isTaken, isOutage)));
     }
 }

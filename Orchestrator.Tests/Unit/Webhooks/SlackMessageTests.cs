@@ -35,7 +35,7 @@ public sealed class SlackMessageTests
 
     private static JsonNode Of(ImmutableSortedDictionary<string, string> attributes) => JsonNode.Parse(SlackMessage.Of(new ClusterEvent
     {
-        Place = new EventPlace { Index = 7 }, At = DateTimeOffset.UnixEpoch, Type = "task", Action = "failed", Subject = "t1",
+        Cursor = new EventCursor { Index = 7 }, At = DateTimeOffset.UnixEpoch, Type = "task", Action = "failed", Subject = "t1",
         Attributes = attributes,
     }).Body)!;
 }

@@ -58,7 +58,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
             Globals = Globals.With(name, equals < 0 ? ValueAfter(words, i, name) : word[(equals + 1)..]);
             return equals < 0 ? i + 1 : i;
         }
-        var option = Find(name) ?? throw Unknown(name);
+        var option = Find(name) ?? throw UnknownFlag(name);
         if (equals >= 0)
             return AddFlag(option, word[(equals + 1)..], i);
         return IsSwitch(option) || option.Arity.Equals(ArgumentArity.ZeroOrOne)
@@ -81,7 +81,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
             }
             if (Find(name) is not { } option)
                 return name == "-h" ? RequestHelp(i) // the rest of the word may be a secret, as in -pPASSWORD
-                    : throw Unknown(at == 1 ? name : $"{name} in {word[..(at + 1)]}", name);
+                    : throw UnknownFlag(at == 1 ? name : $"{name} in {word[..(at + 1)]}", name);
             if (rest.StartsWith('='))
                 return AddFlag(option, rest[1..], i);
             if (!IsSwitch(option))
@@ -130,7 +130,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
 
     private string SeeHelp => $"See: swarmnet {path} --help";
 
-    private CliException Unknown(string shown, string? name = null)
+    private CliException UnknownFlag(string shown, string? name = null)
     {
         var known = command.Options.SelectMany(option => option.Aliases.Append(option.Name))
             .Where(text => text.Length > 2);

@@ -12,13 +12,13 @@ public static class CliApplication
 
     /// <summary>Runs in the real process.</summary>
     /// <param name="hostCommands">commands of the host itself (daemon, …); not enumerated unless needed</param>
-    /// <param name="examineHost">see <see cref="CliContext.ExamineHost"/></param>
+    /// <param name="checkHost">see <see cref="CliContext.CheckHost"/></param>
     /// <returns>one of <see cref="ExitCode"/>, or the host command's exit code</returns>
     public static async Task<int> RunAsync(
-        string[] args, IEnumerable<Command> hostCommands, Func<Task<IReadOnlyList<FindingDto>>> examineHost,
+        string[] args, IEnumerable<Command> hostCommands, Func<Task<IReadOnlyList<FindingDto>>> checkHost,
         CancellationToken ct)
     {
-        var context = CliContext.OfProcess() with { ExamineHost = examineHost };
+        var context = CliContext.OfProcess() with { CheckHost = checkHost };
         var exitCode = await RunAsync(args, hostCommands, context, ct);
         await context.Out.FlushAsync(CancellationToken.None);
         return exitCode;
@@ -46,25 +46,25 @@ public static class CliApplication
     private static Task<int> DispatchAsync(string[] args, CliContext context, CancellationToken ct)
     {
         var options = GlobalOptions.Read(args);
-        var words = options.Version ? ["version", .. options.Rest] : options.Rest;
+        var words = options.Version ? ["version", .. options.Args] : options.Args;
         var found = CommandFinder.Find(Catalog.Root, words);
-        if (found is { Entry.Build: null, Rest: ["help", _, ..] })
+        if (found is { Entry.Build: null, Args: ["help", _, ..] })
         {
             options = options with { Help = true };
-            found = CommandFinder.Find(Catalog.Root, [.. words.Take(found.Depth), .. found.Rest.Skip(1)]);
+            found = CommandFinder.Find(Catalog.Root, [.. words.Take(found.Depth), .. found.Args.Skip(1)]);
         }
         if (found.Entry.Build is { } build)
             return RunAsync(build(), found, options, context, ct);
-        if (found.Depth == 0 && found.Rest.Count > 0
-            && context.HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is { } command)
-            return RunHostAsync(command, found.Rest.Skip(1).ToList(), options.Help, context, ct);
+        if (found.Depth == 0 && found.Args.Count > 0
+            && context.HostCommands.FirstOrDefault(host => host.Name == found.Args[0]) is { } command)
+            return RunHostAsync(command, found.Args.Skip(1).ToList(), options.Help, context, ct);
         return Task.FromResult(CommandFinder.ShowGroup(found, context));
     }
 
     private static Task<int> RunAsync(
         CliCommand command, FoundCommand found, GlobalOptions options, CliContext context, CancellationToken ct)
     {
-        var words = options.Help ? ["--help"] : found.Rest;
+        var words = options.Help ? ["--help"] : found.Args;
         var normalized = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument)
         {
             Globals = options,
@@ -72,7 +72,7 @@ public static class CliApplication
         options = normalized.Globals!;
         if (normalized.HelpRequested)
             return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, found.Path, found.Aliases));
-        CheckCount(command, normalized.Arguments.Count);
+        CheckArgumentCount(command, normalized.Arguments.Count);
         command.SetAction((parsed, token) => RunInContextsAsync(command, parsed, options, context, token));
         var parsing = command.ForwardsSignals ? context with { HandleSignals = false } : context;
         return InvokeAsync(command, command.Path, normalized, parsing, ct);
@@ -158,7 +158,7 @@ public static class CliApplication
         return parsed.InvokeAsync(configuration, ct);
     }
 
-    private static void CheckCount(CliCommand command, int count)
+    private static void CheckArgumentCount(CliCommand command, int count)
     {
         if (count >= command.MinArguments && count <= command.MaxArguments)
             return;

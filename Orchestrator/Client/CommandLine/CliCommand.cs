@@ -74,7 +74,7 @@ internal sealed class CliCommand : Command
     /// <summary>Declares that the only argument is the name of this kind of object.</summary>
     public ArgumentKind OneName
     {
-        init => (Completes, OneArgument) = (value, value.Word.ToUpperInvariant());
+        init => (Completes, OneArgument) = (value, value.Name.ToUpperInvariant());
     }
 
     /// <summary>Declares that the arguments are one or more names of this kind of object.</summary>
@@ -82,7 +82,7 @@ internal sealed class CliCommand : Command
     {
         init
         {
-            var name = value.Word.ToUpperInvariant();
+            var name = value.Name.ToUpperInvariant();
             (Completes, Usage, MinArguments, MaxArguments) = (value, $"{name} [{name}...]", 1, Unlimited);
         }
     }

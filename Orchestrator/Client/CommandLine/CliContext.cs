@@ -72,7 +72,7 @@ public sealed record CliContext
     internal Func<string, bool> PathExists { get; init; } = _ => false;
 
     /// <summary>Like stat. Takes the path, and whether to follow a link. Returns null for a missing path.</summary>
-    internal Func<string, bool, FileStat?> Examine { get; private init; } = (_, _) => null;
+    internal Func<string, bool, FileStat?> Stat { get; private init; } = (_, _) => null;
 
     internal Func<string, string?> ReadLink { get; private init; } = _ => null;
 
@@ -103,13 +103,13 @@ public sealed record CliContext
     public Func<Stream> OpenErrorOutput { get; init; } = () => Stream.Null;
 
     /// <summary>Prompts for input without echo. Returns null without a terminal.</summary>
-    public Func<string, string?> AskSecret { get; init; } = _ => null;
+    public Func<string, string?> ReadSecret { get; init; } = _ => null;
 
     /// <summary>Opens a URL, which may contain a secret, in a browser. Returns false without a browser.</summary>
     public Func<string, bool> OpenInBrowser { get; init; } = _ => false;
 
     /// <summary>Runs the host checks that need no daemon.</summary>
-    public Func<Task<IReadOnlyList<FindingDto>>> ExamineHost { get; init; } = () =>
+    public Func<Task<IReadOnlyList<FindingDto>>> CheckHost { get; init; } = () =>
         Task.FromResult<IReadOnlyList<FindingDto>>([]);
 
     /// <summary>Commands of the host itself (daemon, …); not enumerated unless needed.</summary>
@@ -128,9 +128,9 @@ public sealed record CliContext
 
     public bool ErrorIsColoured => ErrorIsTerminal && ColourAllowed;
 
-    private bool ColourAllowed => string.IsNullOrEmpty(Variable("NO_COLOR")) && !IsDumb;
+    private bool ColourAllowed => string.IsNullOrEmpty(Variable("NO_COLOR")) && !IsDumbTerminal;
 
-    public bool IsDumb => Variable("TERM") is "dumb";
+    public bool IsDumbTerminal => Variable("TERM") is "dumb";
 
     public static CliContext OfProcess() => new CliContext
     {
@@ -149,12 +149,12 @@ public sealed record CliContext
         RunHelper = (name, action, input, ct) =>
             CredentialHelper.RunAsync(name, action, input, TimeProvider.System, ct),
         RunDocker = LocalDocker.RunAsync,
-        StartSsh = arguments => SshLogins.OfProcess.Start(arguments),
+        StartSsh = arguments => SshLogins.Shared.Start(arguments),
         Download = HttpDownload.GetAsync,
         OpenInput = Console.OpenStandardInput,
         OpenOutput = Console.OpenStandardOutput,
         OpenErrorOutput = Console.OpenStandardError,
-        AskSecret = SecretPrompt.Ask,
+        ReadSecret = SecretPrompt.Read,
         OpenInBrowser = Browser.Open,
         SshDestination = () => $"{Environment.UserName}@{Environment.MachineName}",
         HandleSignals = true,
@@ -169,7 +169,7 @@ public sealed record CliContext
         CreateScratchFile = () => ScratchFile.Create(Path.GetTempPath()),
         OpenFolder = path => new PrivateFolder(path),
         PathExists = Path.Exists,
-        Examine = PortableFiles.Stat,
+        Stat = PortableFiles.Stat,
         ReadLink = path => new FileInfo(path).LinkTarget,
         IsOnSharedFileSystem = FileSystems.IsShared,
         ListFolder = path => Directory.Exists(path)

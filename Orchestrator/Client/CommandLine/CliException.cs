@@ -2,10 +2,10 @@ namespace Orchestrator.Client.CommandLine;
 
 /// <summary>The error of any failed command: a message, its context and a suggested fix.</summary>
 /// <param name="exitCode">one of <see cref="CommandLine.ExitCode"/></param>
-/// <param name="what">one sentence without a full stop</param>
-/// <param name="where">the address, flag or object concerned; null if <paramref name="what"/> names it</param>
+/// <param name="message">one sentence without a full stop</param>
+/// <param name="where">the address, flag or object concerned; null if <paramref name="message"/> names it</param>
 /// <param name="fix">a suggested command or a hint; null if there is none</param>
-public sealed class CliException(int exitCode, string what, string? where = null, string? fix = null) : Exception(what)
+public sealed class CliException(int exitCode, string message, string? where = null, string? fix = null) : Exception(message)
 {
     public int ExitCode { get; } = exitCode;
 
@@ -25,11 +25,11 @@ public sealed class CliException(int exitCode, string what, string? where = null
     /// <summary>The names of the services involved in a port conflict or a dependency cycle.</summary>
     public IReadOnlyList<string> ConflictsWith { get; init; } = [];
 
-    public static CliException Usage(string what, string? where = null, string? fix = null) =>
-        new(CommandLine.ExitCode.Usage, what, where, fix);
+    public static CliException Usage(string message, string? where = null, string? fix = null) =>
+        new(CommandLine.ExitCode.Usage, message, where, fix);
 
-    public static CliException Transient(int exitCode, string what, string where, string? fix = null) =>
-        new(exitCode, what, where, fix) { IsTransient = true };
+    public static CliException Transient(int exitCode, string message, string where, string? fix = null) =>
+        new(exitCode, message, where, fix) { IsTransient = true };
 
     public void WriteTo(TextWriter error)
     {

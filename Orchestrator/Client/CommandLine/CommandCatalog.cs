@@ -24,5 +24,5 @@ internal sealed record CommandEntry(string Name, string Summary, CommandTopic? T
 
     public bool Hidden { get; init; }
 
-    public bool Answers(string name) => Name == name || Aliases.Contains(name, StringComparer.Ordinal);
+    public bool Matches(string name) => Name == name || Aliases.Contains(name, StringComparer.Ordinal);
 }

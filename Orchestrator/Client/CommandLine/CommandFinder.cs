@@ -1,10 +1,10 @@
 namespace Orchestrator.Client.CommandLine;
 
-/// <param name="Rest">words after the command</param>
+/// <param name="Args">words after the command</param>
 /// <param name="Depth">the number of words in the command's path</param>
 /// <param name="Aliases">the other full paths of the command</param>
 internal sealed record FoundCommand(
-    CommandEntry Entry, IReadOnlyList<string> Rest, int Depth, string Path, IReadOnlyList<string> Aliases);
+    CommandEntry Entry, IReadOnlyList<string> Args, int Depth, string Path, IReadOnlyList<string> Aliases);
 
 /// <summary>Looks up a command in the catalog, and reports unknown commands.</summary>
 internal static class CommandFinder
@@ -25,18 +25,18 @@ internal static class CommandFinder
     }
 
     private static CommandEntry? Child(CommandEntry entry, string name) =>
-        entry.Children.FirstOrDefault(child => child.Answers(name));
+        entry.Children.FirstOrDefault(child => child.Matches(name));
 
     /// <summary>Prints a group's help or the top-level help. An unknown word is an error.</summary>
     public static int ShowGroup(FoundCommand found, CliContext context)
     {
         var hosts = found.Depth == 0 ? context.HostCommands.ToList() : [];
-        if (found.Rest.Count == 0 || found.Rest[0] is "--help" or "-h" or "help")
+        if (found.Args.Count == 0 || found.Args[0] is "--help" or "-h" or "help")
         {
             HelpWriter.WriteGroup(context.Out, found, hosts);
             return ExitCode.Ok;
         }
-        var typed = found.Rest[0];
+        var typed = found.Args[0];
         var known = found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name)
             .Concat(hosts.Where(host => !host.Hidden).Select(host => host.Name));
         var prefix = found.Path.Length == 0 ? "swarmnet" : $"swarmnet {found.Path}";

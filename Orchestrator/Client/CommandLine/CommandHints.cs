@@ -8,8 +8,8 @@ namespace Orchestrator.Client.CommandLine;
 /// starts with a flag is left alone, so hints can be applied repeatedly.
 /// </summary>
 /// <param name="Flags">the flags that select the daemon; empty, or with a leading space</param>
-/// <param name="IsAboutHost">whether a suggested init, join or leave is meant for the selected host</param>
-internal readonly partial record struct CommandHints(string Flags, bool IsAboutHost)
+/// <param name="TargetsHost">whether a suggested init, join or leave is meant for the selected host</param>
+internal readonly partial record struct CommandHints(string Flags, bool TargetsHost)
 {
     private const string Program = "swarmnet";
 
@@ -33,7 +33,7 @@ internal readonly partial record struct CommandHints(string Flags, bool IsAboutH
         var rest = match.Value[Program.Length..];
         var words = rest.Split([' ', '.', ',', ')', '\'', '"'], StringSplitOptions.RemoveEmptyEntries);
         var found = CommandFinder.Find(Catalog.Root, words);
-        var isForOtherHost = found.Rest is ["on" or "there", ..];
+        var isForOtherHost = found.Args is ["on" or "there", ..];
         if (found.Entry.Build is null || !UsesDaemon(words[0]) || isForOtherHost || words.Contains("--help"))
             return match.Value;
         var needsNamespace = Namespace is not null && IsNamespaced(words[0])
@@ -44,7 +44,7 @@ internal readonly partial record struct CommandHints(string Flags, bool IsAboutH
     private bool UsesDaemon(string command) => command switch
     {
         "context" or "login" or "logout" or "completion" => false,
-        "init" or "join" or "leave" => IsAboutHost,
+        "init" or "join" or "leave" => TargetsHost,
         _ => true,
     };
 

@@ -2,8 +2,8 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <param name="Rest">the words after the global flags, starting with the command</param>
-internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
+/// <param name="Args">the words after the global flags, starting with the command</param>
+internal sealed record GlobalOptions(IReadOnlyList<string> Args)
 {
     public const string NamespaceVariable = "SWARMNET_NAMESPACE";
 
@@ -16,7 +16,7 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
     public string? Context { get; init; }
 
     /// <summary>The command also runs in other contexts.</summary>
-    public bool IsOneOfSeveral { get; init; }
+    public bool IsMultiContext { get; init; }
 
     public string? Namespace { get; init; }
 
@@ -43,10 +43,10 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
                 ["-v" or "--version"] => options with { Version = true },
                 [var name] when TakesValue(name) && i + 1 < words.Count => options.With(name, words[++i]),
                 [not "-H" and var name, var value] when TakesValue(name) => options.With(name, value),
-                _ => throw Unknown(words[i]),
+                _ => throw FlagError(words[i]),
             };
         }
-        return options with { Rest = words.Skip(i).ToList() };
+        return options with { Args = words.Skip(i).ToList() };
     }
 
     public GlobalOptions With(string flag, string value) => flag switch
@@ -63,7 +63,7 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 
     private static bool TakesValue(string name) => name is "-H" or "--host" || MayFollowCommand(name);
 
-    private static CliException Unknown(string word) => TakesValue(word)
+    private static CliException FlagError(string word) => TakesValue(word)
         ? CliException.Usage(
             $"the flag {word} needs a value",
             null,

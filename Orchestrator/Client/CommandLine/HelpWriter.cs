@@ -17,7 +17,7 @@ internal static class HelpWriter
         WriteUsage(output, UsageOf(command, path), aliases);
         WriteRows(output, "Commands:", command.Subcommands.Where(sub => !sub.Hidden)
             .Select(sub => new KeyValuePair<string, string>(sub.Name, sub.Description ?? "")));
-        WriteRows(output, "Everyday options:", EverydayHelp.FlagsOf(path)
+        WriteRows(output, "Everyday options:", CommonHelp.FlagsOf(path)
             .Select(name => Describe(command.Options.Single(option => option.Name == name))));
         foreach (var section in SectionsOf(command))
             WriteRows(output, $"{section.Key.Title()}:", section.Select(Describe));
@@ -35,7 +35,7 @@ internal static class HelpWriter
                     "swarmnet service create --name web --replicas 3 nginx"]);
         WriteUsage(output, $"{path} COMMAND", found.Aliases);
         if (found.Depth == 0)
-            WriteRows(output, "Everyday commands:", EverydayHelp.Commands
+            WriteRows(output, "Everyday commands:", CommonHelp.Commands
                 .Select(name => KeyValuePair.Create(name, CommandFinder.Find(entry, name.Split(' ')).Entry.Summary)));
         foreach (var topic in TopicsOf(found, hosts))
             WriteRows(output, $"{topic.Key}:", topic.Select(child => KeyValuePair.Create(child.Name, child.Summary)));

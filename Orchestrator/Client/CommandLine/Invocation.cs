@@ -36,10 +36,10 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         {
             var isHostImplied = globals.Context is null && globals.Host == context.Variable(ApiAddress.Variable);
             // The variable may have been set for this command only.
-            var space = globals.Namespace ?? context.Variable(GlobalOptions.NamespaceVariable);
+            var ns = globals.Namespace ?? context.Variable(GlobalOptions.NamespaceVariable);
             return new(isHostImplied ? "" : globals.HintFlags, command.ChangesMembership)
             {
-                Namespace = string.IsNullOrEmpty(space) ? null : space,
+                Namespace = string.IsNullOrEmpty(ns) ? null : ns,
             };
         }
     }
@@ -58,12 +58,12 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     }
 
     /// <summary>Returns this invocation for another namespace. The result is disposed with this instance.</summary>
-    public Invocation In(string space)
+    public Invocation In(string ns)
     {
-        if (!_namespaces.TryGetValue(space, out var other))
-            _namespaces[space] = other = new Invocation(command, parsed, context, globals with { Namespace = space })
+        if (!_namespaces.TryGetValue(ns, out var other))
+            _namespaces[ns] = other = new Invocation(command, parsed, context, globals with { Namespace = ns })
             {
-                _address = Address with { Namespace = GlobalOptions.CheckNamespace(space, InCommand) },
+                _address = Address with { Namespace = GlobalOptions.CheckNamespace(ns, InCommand) },
                 _sharesTransport = true,
             };
         return other;
@@ -106,7 +106,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public IReadOnlyDictionary<string, string>? EditLabels(IReadOnlyDictionary<string, string>? labels)
     {
         var removed = List("--label-rm");
-        ListFlag.WarnOfMissing(this, "--label-rm", removed.Where(key => labels?.ContainsKey(key) != true));
+        ListFlag.WarnIfMissing(this, "--label-rm", removed.Where(key => labels?.ContainsKey(key) != true));
         labels = KeyValues.Without(labels, removed);
         foreach (var text in List("--label-add"))
             labels = Read("--label-add", text, pair => KeyValues.With(labels, pair));
@@ -163,7 +163,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     };
 
     private TextWriter WithHints(TextWriter output) =>
-        Hints.IsEmpty ? output : new HintWriter(output, Hints with { IsAboutHost = false });
+        Hints.IsEmpty ? output : new HintWriter(output, Hints with { TargetsHost = false });
 
     private string InCommand => $"in \"swarmnet {command.Path}\"";
 

@@ -12,7 +12,7 @@ internal static class ManualPage
     {
         output.WriteLine($".TH SWARMNET 1 \"\" \"swarmnet {version}\" \"User Commands\"");
         output.WriteLine(".SH NAME");
-        output.WriteLine($"swarmnet \\- {Text(root.Summary.TrimEnd('.'))}");
+        output.WriteLine($"swarmnet \\- {Escape(root.Summary.TrimEnd('.'))}");
         output.WriteLine(".SH SYNOPSIS");
         output.WriteLine(".B swarmnet");
         output.WriteLine("[\\fB\\-H\\fR \\fIADDRESS\\fR] \\fICOMMAND\\fR [\\fIOPTION\\fR...] [\\fIARGUMENT\\fR...]");
@@ -38,13 +38,13 @@ internal static class ManualPage
     {
         var cliCommand = command as CliCommand;
         var options = command.Options.Count > 0 ? " [OPTION...]" : "";
-        output.WriteLine($".SS {Text($"swarmnet {path}{options} {cliCommand?.Usage}".TrimEnd())}");
-        output.WriteLine(Text(command.Description ?? ""));
+        output.WriteLine($".SS {Escape($"swarmnet {path}{options} {cliCommand?.Usage}".TrimEnd())}");
+        output.WriteLine(Escape(command.Description ?? ""));
         if (cliCommand?.Examples is { Count: > 0 } examples)
         {
             output.WriteLine(".PP\n.EX");
             foreach (var example in examples)
-                output.WriteLine(Text(example));
+                output.WriteLine(Escape(example));
             output.WriteLine(".EE");
         }
         foreach (var sub in command.Subcommands.Where(sub => !sub.Hidden))
@@ -52,7 +52,7 @@ internal static class ManualPage
         foreach (var section in HelpWriter.SectionsOf(command))
         {
             if (section.Key != FlagSection.None)
-                output.WriteLine($".PP\n{Text(section.Key.Title())}:");
+                output.WriteLine($".PP\n{Escape(section.Key.Title())}:");
             foreach (var (name, text) in section.Select(HelpWriter.Describe))
                 WriteRow(output, name.Trim(), text);
         }
@@ -67,13 +67,13 @@ internal static class ManualPage
 
     private static void WriteRow(TextWriter output, string name, string text) =>
         output.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $".TP\n\\fB{Text(name)}\\fR\n{Text(text.Replace('\n', ' '))}"));
+            CultureInfo.InvariantCulture, $".TP\n\\fB{Escape(name)}\\fR\n{Escape(text.Replace('\n', ' '))}"));
 
     /// <summary>
     /// Escapes roff requests and backslashes. Also escapes the characters that man would render typographically,
     /// which would break a command that is copied into a shell.
     /// </summary>
-    private static string Text(string text)
+    private static string Escape(string text)
     {
         var escaped = new StringBuilder(text).Replace("\\", "\\e").Replace("-", "\\-").Replace("'", "\\(aq")
             .Replace("`", "\\(ga").Replace("^", "\\(ha").Replace("~", "\\(ti").ToString();

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.CommandLine;
 internal static class SecretPrompt
 {
     /// <returns>null without a terminal, or if the user cancels</returns>
-    public static string? Ask(string prompt)
+    public static string? Read(string prompt)
     {
         if (Console.IsInputRedirected || Console.IsErrorRedirected)
             return null;

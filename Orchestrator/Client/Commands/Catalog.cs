@@ -74,10 +74,10 @@ internal static class Catalog
                         Build = UsageHistoryCommands.BuildForService,
                     },
                     new("recommend", "Propose reservations and limits") { Build = RecommendCommand.Build },
-                    new("promote", "Continue a canary or paused update") { Build = ServiceDecision.BuildPromote },
+                    new("promote", "Continue a canary or paused update") { Build = ServicePromoteAbort.BuildPromote },
                     new("abort", "Cancel an update in progress and roll it back")
                     {
-                        Build = ServiceDecision.BuildAbort,
+                        Build = ServicePromoteAbort.BuildAbort,
                     },
                     new("run", "Run a job again") { Build = ServiceRun.Build },
                     new("wait", "Wait for a job to finish") { Build = ServiceWait.Build },
@@ -274,26 +274,26 @@ internal static class Catalog
     };
 
     private static CommandEntry TaskFileGroup(ArgumentKind kind) =>
-        new(kind.Word, $"Manage {kind.Word}s", CommandTopic.Resource)
+        new(kind.Name, $"Manage {kind.Name}s", CommandTopic.Resource)
     {
         Children =
         [
-            new("create", $"Create a {kind.Word}") { Build = () => TaskFileCreate.Build(kind) },
-            new("ls", $"List the {kind.Word}s") { Aliases = ["list"], Build = () => TaskFileListCommand.Build(kind) },
-            new("inspect", $"Show the details of {kind.Word}s") { Build = () => TaskFileInspect.Build(kind) },
-            new("update", $"Replace the data of a {kind.Word}") { Build = () => TaskFileUpdate.Build(kind) },
-            new("history", $"Show the versions of a {kind.Word}") { Build = () => TaskFileHistory.Build(kind) },
-            new("rollback", $"Restore an earlier version of a {kind.Word}")
+            new("create", $"Create a {kind.Name}") { Build = () => TaskFileCreate.Build(kind) },
+            new("ls", $"List the {kind.Name}s") { Aliases = ["list"], Build = () => TaskFileListCommand.Build(kind) },
+            new("inspect", $"Show the details of {kind.Name}s") { Build = () => TaskFileInspect.Build(kind) },
+            new("update", $"Replace the data of a {kind.Name}") { Build = () => TaskFileUpdate.Build(kind) },
+            new("history", $"Show the versions of a {kind.Name}") { Build = () => TaskFileHistory.Build(kind) },
+            new("rollback", $"Restore an earlier version of a {kind.Name}")
             {
                 Build = () => TaskFileUpdate.BuildRollback(kind),
             },
-            new("rm", $"Remove {kind.Word}s") { Aliases = ["remove"], Build = () => TaskFileRemove.Build(kind) },
+            new("rm", $"Remove {kind.Name}s") { Aliases = ["remove"], Build = () => TaskFileRemove.Build(kind) },
         ],
     };
 
     private static CliCommand BuildManual() => new("manual", "Print the man page.", (run, _) =>
     {
-        ManualPage.Write(run.Out, VersionCommand.Own, Root, run.Context.HostCommands);
+        ManualPage.Write(run.Out, VersionCommand.ClientVersion, Root, run.Context.HostCommands);
         return Task.FromResult(ExitCode.Ok);
     })
     {

@@ -4,9 +4,9 @@ namespace Orchestrator.Client.Commands;
 internal static class Confirmation
 {
     /// <exception cref="CliException">the answer is not yes, or the input has ended</exception>
-    public static async Task AskAsync(Invocation run, string question, CancellationToken ct)
+    public static async Task PromptAsync(Invocation run, string question, CancellationToken ct)
     {
-        if (run.Globals.IsOneOfSeveral)
+        if (run.Globals.IsMultiContext)
             throw CliException.Usage("cannot ask for confirmation with several contexts", question, "Use --force.");
         run.Error.Write($"{question} [y/N] ");
         await run.Error.FlushAsync(ct);

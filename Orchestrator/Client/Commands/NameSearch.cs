@@ -48,8 +48,8 @@ internal static class NameSearch
         {
             var names = await kind.ListNamesAsync(run.Api, ct);
             throw new CliException(
-                e.ExitCode, $"there is no {kind.Word} \"{name}\"", e.Where, Suggestions.DidYouMean(name, names)
-                    ?? $"List them: swarmnet {kind.Word} ls");
+                e.ExitCode, $"there is no {kind.Name} \"{name}\"", e.Where, Suggestions.DidYouMean(name, names)
+                    ?? $"List them: swarmnet {kind.Name} ls");
         }
     }
 

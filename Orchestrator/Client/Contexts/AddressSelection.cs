@@ -63,7 +63,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
                 string[] socket = ssh.SocketPath is null ? [] : ["--host", $"unix://{ssh.SocketPath}"];
                 return address with
                 {
-                    Transport = ApiConnection.Through(
+                    Transport = ApiConnection.OverStream(
                         () => context.StartSsh([.. ssh.Login, "docker", .. socket, "system", "dial-stdio"])),
                 };
             }
@@ -133,7 +133,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
             return TlsAddress(WithCredential(TargetOf(saved is null ? null : name, settings), settings), context.Clock);
         var address = ApiAddress.Parse(settings.Hosts[0]);
         return address.Ssh is { } ssh
-            ? address with { Transport = ApiConnection.Through(() => context.StartSsh(ssh.Arguments)) }
+            ? address with { Transport = ApiConnection.OverStream(() => context.StartSsh(ssh.Arguments)) }
             : address;
     }
 
@@ -163,7 +163,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         (var token, null) => token?.Trim(),
         (null, "-") => throw CliException.Usage($"{TokenFileVariable} is read repeatedly, so it cannot be -"),
         (null, var path) => CredentialFile.Read(context, path, TokenFileVariable,
-            bytes => ClusterContext.CheckToken(SavedText.Decode(bytes).Trim())),
+            bytes => ClusterContext.CheckToken(TextFile.Decode(bytes).Trim())),
         _ => throw CliException.Usage($"both {TokenVariable} and {TokenFileVariable} are set", null, "Unset one."),
     };
 

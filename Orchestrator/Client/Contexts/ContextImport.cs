@@ -32,7 +32,7 @@ internal static class ContextImport
 
             string? Text(string name) => !files.TryGetValue(name, out var bytes) ? null
                 : bytes is [.., 0] ? throw new InvalidDataException() // truncated
-                : SavedText.Decode(bytes);
+                : TextFile.Decode(bytes);
         }
         catch (Exception e) when (e is InvalidDataException or IOException or JsonException or OverflowException
             or ArgumentException or InvalidOperationException or NotSupportedException)

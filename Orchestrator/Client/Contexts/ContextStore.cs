@@ -38,7 +38,7 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
         .Where(IsName).Order(StringComparer.Ordinal).ToList());
 
     public string Current() => Guard(CurrentFile, () =>
-        folder.Read(CurrentFile) is { } bytes && SavedText.Decode(bytes).Trim() is { Length: > 0 } name
+        folder.Read(CurrentFile) is { } bytes && TextFile.Decode(bytes).Trim() is { Length: > 0 } name
             ? name
             : Default);
 
@@ -46,7 +46,7 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
 
     public ClusterContext Read(string name) => Guard(FileOf(name), () =>
         (JsonSerializer.Deserialize(
-            SavedText.Decode(folder.Read(FileOf(name)) ?? throw Missing(name)), ContextJson.Default.ClusterContext)
+            TextFile.Decode(folder.Read(FileOf(name)) ?? throw Missing(name)), ContextJson.Default.ClusterContext)
             ?? new()).Validated());
 
     /// <summary>Every change needs the lock: a refresh token may be used only once.</summary>

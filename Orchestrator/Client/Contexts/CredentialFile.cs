@@ -7,7 +7,7 @@ internal static class CredentialFile
 
     /// <param name="source">the flag or variable that names the file</param>
     public static string ReadText(CliContext context, string path, string source) =>
-        Read(context, path, source, bytes => SavedText.Decode(bytes).Trim());
+        Read(context, path, source, bytes => TextFile.Decode(bytes).Trim());
 
     /// <returns>null without the flag; empty for an empty path, which clears the setting</returns>
     public static string? ReadFlag(Invocation run, string flag)

@@ -41,7 +41,7 @@ internal static class MultiContextRun
             using var error = new PrefixedWriter(context.Error, $"{name}: ");
             try
             {
-                codes.Add(await run(options with { Context = name, IsOneOfSeveral = true }, context with
+                codes.Add(await run(options with { Context = name, IsMultiContext = true }, context with
                 {
                     Out = data, Error = error, OutIsTerminal = false, ErrorIsTerminal = false,
                     OpenInput = () => new MemoryStream(input.Value, writable: false),

@@ -43,15 +43,15 @@ internal sealed class RedirectListener : IDisposable
         while (true)
         {
             using var connection = await _listener.AcceptTcpClientAsync(ct);
-            using var limit = new Deadline(RequestTimeout, clock, ct);
+            using var deadline = new Deadline(RequestTimeout, clock, ct);
             NameValueCollection? query = null;
             try
             {
                 var stream = connection.GetStream();
-                query = CallbackQuery(await ReadHeadAsync(stream, limit.Token), state);
+                query = CallbackQuery(await ReadHeadAsync(stream, deadline.Token), state);
                 await stream.WriteAsync(query is null
                     ? Response("404 Not Found", "This is not the login that swarmnet is waiting for.")
-                    : Response("200 OK", "You can close this tab and return to the terminal."), limit.Token);
+                    : Response("200 OK", "You can close this tab and return to the terminal."), deadline.Token);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {

@@ -31,13 +31,13 @@ internal sealed class ConvergenceTracker(bool isRollback)
     /// <summary>The command has changed the number of replicas, which also applies during a canary stage.</summary>
     public bool AwaitsReplicas { get; init; }
 
-    public Verdict Step(Observation service, ServiceProgress progress, DateTimeOffset now)
+    public Verdict Evaluate(Observation service, ServiceProgress progress, DateTimeOffset now)
     {
         _settledSince = progress.IsSettled ? _settledSince ?? now : null;
-        if (service.FirstDue is { } due)
+        if (service.FirstRunAt is { } due)
             return new Verdict(VerdictKind.Converged, $"the first run is scheduled for {due.UtcDateTime:u}");
         if (service.Outcome.Length > 0)
-            return OfJob(service);
+            return JobVerdict(service);
         return service.UpdateState switch
         {
             "paused" when service.IsCanary && AwaitsReplicas && !ProgressEvaluator.HasAllReplicas(service) =>
@@ -56,7 +56,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
     }
 
     /// <summary>For a job, the managers report the outcome of the run.</summary>
-    private static Verdict OfJob(Observation service) => service.Outcome switch
+    private static Verdict JobVerdict(Observation service) => service.Outcome switch
     {
         "open" => new Verdict(VerdictKind.Waiting),
         "complete" => new Verdict(VerdictKind.Converged),

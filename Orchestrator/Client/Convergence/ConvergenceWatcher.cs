@@ -19,7 +19,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
     /// <exception cref="CliException">paused, rolled back, failed permanently, or timed out</exception>
     public async Task<int> WatchAsync(string service, bool isRollback, TimeSpan? timeout, CancellationToken ct)
     {
-        var reader = new ServiceObserver(run, printer);
+        var observer = new ServiceObserver(run, printer);
         var failures = new FailureReporter(run, printer);
         var tracker = new ConvergenceTracker(isRollback) { AwaitsReplicas = AwaitsReplicas };
         var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line))
@@ -42,9 +42,9 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
 
         async Task<bool> PollAsync(CancellationToken token)
         {
-            LastSeen = await reader.ReadAsync(service, token);
+            LastSeen = await observer.ReadAsync(service, token);
             _lastProgress = ProgressEvaluator.Evaluate(LastSeen);
-            var verdict = tracker.Step(LastSeen, _lastProgress, run.Now);
+            var verdict = tracker.Evaluate(LastSeen, _lastProgress, run.Now);
             printer?.Show(LastSeen, _lastProgress, verdict);
             await failures.ReportAsync([new ObservedService(LastSeen, _lastProgress, verdict)], token);
             if (verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended)
@@ -58,14 +58,14 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         var message = verdict.Kind == VerdictKind.RolledBack
             ? $"service {service.Name} was rolled back: {verdict.Message}"
             : $"service {service.Name}: {verdict.Message}";
-        var next = verdict.Kind switch
+        var hint = verdict.Kind switch
         {
             VerdictKind.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
             VerdictKind.Ended => $"See the task logs: swarmnet service logs {service.Name}\n"
                 + $"Run it again: swarmnet service update --force {service.Name}",
             _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
         };
-        return new CliException(ExitCode.NotConverged, message, Reasons(progress), next);
+        return new CliException(ExitCode.NotConverged, message, Reasons(progress), hint);
     }
 
     private CliException TimedOut(string service, TimeSpan timeout)

@@ -28,7 +28,7 @@ internal sealed record FailureReport(TaskFailureDto Failure, LastOutputDto Outpu
     public void WriteTo(TextWriter writer)
     {
         var where = Failure.Node is { } node ? $" on {node}" : "";
-        writer.WriteLine($"Task {Failure.Name}{where}: {InertText.Of(Failure.Err)}");
+        writer.WriteLine($"Task {Failure.Name}{where}: {SanitizedText.Of(Failure.Err)}");
         WriteOutput(writer, Output);
     }
 }

@@ -15,13 +15,13 @@ internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
 
     public async Task ReportAsync(IEnumerable<ObservedService> services, CancellationToken ct)
     {
-        var suspects = services.Where(MayBeFailing).OrderByDescending(service => service.IsOver)
-            .ThenByDescending(service => service.Seen.Tasks.Any(HasEnded)).Take(MaxServices).ToList();
+        var suspects = services.Where(MayBeFailing).OrderByDescending(service => service.HasFailed)
+            .ThenByDescending(service => service.State.Tasks.Any(HasEnded)).Take(MaxServices).ToList();
         if (suspects.Count == 0)
             return;
-        var failures = await run.Api.ListFailuresAsync(suspects.Select(service => service.Seen.Name), ct);
+        var failures = await run.Api.ListFailuresAsync(suspects.Select(service => service.State.Name), ct);
         var unread = failures.Where(failure => !_read.Contains(failure)
-            && (suspects[0].IsOver || _counts.GetValueOrDefault(failure.Service) < MaxReportsPerService));
+            && (suspects[0].HasFailed || _counts.GetValueOrDefault(failure.Service) < MaxReportsPerService));
         foreach (var report in await FailureReport.ReadAsync(run.Api, unread, ct))
         {
             _read.Add(report.Failure);
@@ -35,10 +35,10 @@ internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
     }
 
     /// <summary>A deployment without problems makes no additional requests.</summary>
-    private static bool MayBeFailing(ObservedService service) => service.IsOver
+    private static bool MayBeFailing(ObservedService service) => service.HasFailed
         || (service.Verdict.Kind == VerdictKind.Waiting
-            && (service.Seen.IsHeld || service.Seen.UpdateState == "rollback_started"
-                || service.Seen.Tasks.Any(task => task.Reason.Length > 0 || HasEnded(task))));
+            && (service.State.IsHeld || service.State.UpdateState == "rollback_started"
+                || service.State.Tasks.Any(task => task.Reason.Length > 0 || HasEnded(task))));
 
     private static bool HasEnded(ObservedTask task) => task.State is "failed" or "rejected" or "complete";
 

@@ -18,8 +18,8 @@ internal sealed record ObservedTask(int Slot, string NodeId, string State, strin
 }
 
 /// <summary>A snapshot of a service.</summary>
-/// <param name="Wanted">the desired number of running tasks, or of completions for a job; unused if global</param>
-internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
+/// <param name="Desired">the desired number of running tasks, or of completions for a job; unused if global</param>
+internal sealed record Observation(string Name, ServiceKind Kind, int Desired)
 {
     /// <summary>The API's value; "" if there is no update.</summary>
     public string UpdateState { get; init; } = "";
@@ -38,12 +38,12 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
     public string OutcomeMessage { get; init; } = "";
 
     /// <summary>The time of a job's first run; null if the job has already run or is not scheduled.</summary>
-    public DateTimeOffset? FirstDue { get; init; }
+    public DateTimeOffset? FirstRunAt { get; init; }
 
     public IReadOnlyList<ObservedTask> Tasks { get; init; } = [];
 
     /// <summary>Tasks of earlier specs that have yet to be replaced or removed.</summary>
-    public IReadOnlyList<ObservedTask> Former { get; init; } = [];
+    public IReadOnlyList<ObservedTask> Outdated { get; init; } = [];
 
     /// <summary>Names of the nodes that are not down, by id.</summary>
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = ImmutableDictionary<string, string>.Empty;

@@ -20,11 +20,11 @@ internal static class OutageWarnings
     }
 
     public static IEnumerable<string> Of(VolumeMoveDto move) =>
-        move.Phase is "stopping" or "finishing" or "starting" ? move.Volumes.Select(OfSwitch) : [];
+        move.Phase is "stopping" or "finishing" or "starting" ? move.Volumes.Select(SwitchoverWarning) : [];
 
     public static IEnumerable<string> Of(BackupRunDto run) =>
-        run is { Operation: "restore", Phase: "stopping" } ? [OfSwitch(run.Volume)] : [];
+        run is { Operation: "restore", Phase: "stopping" } ? [SwitchoverWarning(run.Volume)] : [];
 
-    private static string OfSwitch(string volume) => $"Warning: the tasks of volume {volume} may be down until the "
+    private static string SwitchoverWarning(string volume) => $"Warning: the tasks of volume {volume} may be down until the "
         + "managers return: once the switch to the new copy has begun, only a manager knows which copy is current.";
 }

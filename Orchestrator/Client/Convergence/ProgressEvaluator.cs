@@ -26,23 +26,23 @@ internal static class ProgressEvaluator
         var replaced = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task)).Select(task => task.Slot)
             .ToHashSet();
         var slots = service.Tasks
-            .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && Counts(service, task))
+            .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && IsCounted(service, task))
             .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
             .OrderBy(group => group.Key, StringComparer.Ordinal)
             .Select(DesiredTaskFirst)
             .ToLookup(tasks => IsCurrent(tasks[0]));
         var current = slots[true].ToList();
-        var total = service.IsGlobal ? current.Count : service.Wanted;
+        var total = service.IsGlobal ? current.Count : service.Desired;
         var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
         if (!service.IsGlobal)
-            AddMissing(shown, slots[false].Select(tasks => Failures(null, tasks)).Where(reason => reason.Length > 0)
+            AddEmptySlots(shown, slots[false].Select(tasks => FailureSummary(null, tasks)).Where(reason => reason.Length > 0)
                 .ToList(), total);
         var done = current.Count(tasks => IsDone(service, tasks));
         return new ServiceProgress(shown, done, total)
         {
             Failed = current.Count(tasks => HasEnded(service, tasks[0]) && !IsDone(service, tasks)),
-            Leaving = service.Tasks.Count(task => !IsDesired(task) && IsActive(service, task))
-                + service.Former.Count(task => IsActive(service, task)),
+            Stopping = service.Tasks.Count(task => !IsDesired(task) && IsActive(service, task))
+                + service.Outdated.Count(task => IsActive(service, task)),
         };
 
         bool IsCurrent(ObservedTask first) =>
@@ -52,18 +52,18 @@ internal static class ProgressEvaluator
     /// <summary>For a canary stage, in which the tasks of both revisions count.</summary>
     public static bool HasAllReplicas(Observation service)
     {
-        var tasks = service.Tasks.Concat(service.Former).Where(task => Counts(service, task)).ToList();
+        var tasks = service.Tasks.Concat(service.Outdated).Where(task => IsCounted(service, task)).ToList();
         var slots = tasks.Where(task => IsDesired(task) || HasEnded(service, task))
             .DistinctBy(task => task.Slot).Count();
         // If the canaries alone reach the replica count, one old task may remain in addition.
-        var extra = service.Wanted > 0 && service.Tasks.Count(IsDesired) >= service.Wanted ? 1 : 0;
-        return slots >= service.Wanted
-            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Wanted + extra
+        var extra = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
+        return slots >= service.Desired
+            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + extra
             && tasks.TrueForAll(task => IsDesired(task) ? Rank(task.State) >= Running : !IsActive(service, task));
     }
 
     /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>
-    private static bool Counts(Observation service, ObservedTask task) =>
+    private static bool IsCounted(Observation service, ObservedTask task) =>
         task.NodeId.Length == 0 || service.Nodes.ContainsKey(task.NodeId)
         || (!service.IsGlobal && Rank(task.State) > Running);
 
@@ -90,14 +90,14 @@ internal static class ProgressEvaluator
     /// </summary>
     private static bool HasEnded(Observation service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
-        && !service.Former.Any(task => task.Slot == last.Slot && IsDesired(task));
+        && !service.Outdated.Any(task => task.Slot == last.Slot && IsDesired(task));
 
     private static bool IsDone(Observation service, List<ObservedTask> tasks) => service.IsJob
         ? tasks.Any(task => task.State == "complete")
         : tasks[0].State == "running" || (tasks[0].State == "complete" && HasEnded(service, tasks[0]));
 
     /// <summary>Adds the slots that have no desired task, with the reasons why their last tasks ended.</summary>
-    private static void AddMissing(List<SlotProgress> shown, List<string> reasons, int total)
+    private static void AddEmptySlots(List<SlotProgress> shown, List<string> reasons, int total)
     {
         for (var (i, used) = (shown.Count, 0); i < total; i++, used++)
             shown.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(used) ?? ""));
@@ -113,12 +113,12 @@ internal static class ProgressEvaluator
         if (IsDone(service, tasks))
             return new SlotProgress(label, service.IsJob ? "complete" : current.State, "");
         if (HasEnded(service, current))
-            return new SlotProgress(label, "ended", Failures(null, tasks));
+            return new SlotProgress(label, "ended", FailureSummary(null, tasks));
         return new SlotProgress(
-            label, current.State, current.Reason.Length > 0 ? current.Reason : Failures(current, tasks));
+            label, current.State, current.Reason.Length > 0 ? current.Reason : FailureSummary(current, tasks));
     }
 
-    private static string Failures(ObservedTask? current, List<ObservedTask> tasks)
+    private static string FailureSummary(ObservedTask? current, List<ObservedTask> tasks)
     {
         var failed = tasks.Where(task => task != current && task.State is "failed" or "rejected")
             .OrderBy(task => task.CreatedAt).ToList();

@@ -20,10 +20,10 @@ internal static class ProgressLines
     public static IReadOnlyList<string> Render(
         Observation service, ServiceProgress progress, Verdict verdict, LineStyle style)
     {
-        if (service.FirstDue is not null)
+        if (service.FirstRunAt is not null)
             return [verdict.Message];
-        var many = progress.Slots.Count > style.MaxSlots;
-        var slots = many ? progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxStuck) : progress.Slots;
+        var isSummary = progress.Slots.Count > style.MaxSlots;
+        var slots = isSummary ? progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxStuck) : progress.Slots;
         var noun = service.IsJob ? "tasks completed" : "tasks";
         List<string> lines = [$"overall progress: {progress.Done} out of {progress.Total} {noun}"];
         if (service.UpdateState is "rollback_started")
@@ -33,14 +33,14 @@ internal static class ProgressLines
         var width = progress.Slots.Count == 0 ? 0 : progress.Slots.Max(slot => slot.Label.Length);
         lines.AddRange(slots.Select(slot => Line(slot, width, style)));
         // An old task may stay beside its canary.
-        if (progress.Leaving > 0 && progress.Done >= progress.Total && !service.IsAnalyzed && !service.IsCanary)
-            lines.Add($"still stopping: {progress.Leaving} {(progress.Leaving == 1 ? "task" : "tasks")}");
-        if (Closing(service, progress, verdict) is { } closing)
-            lines.Add(closing);
-        return lines.Select(line => Cut(line, style)).ToList();
+        if (progress.Stopping > 0 && progress.Done >= progress.Total && !service.IsAnalyzed && !service.IsCanary)
+            lines.Add($"still stopping: {progress.Stopping} {(progress.Stopping == 1 ? "task" : "tasks")}");
+        if (FinalLine(service, progress, verdict) is { } finalLine)
+            lines.Add(finalLine);
+        return lines.Select(line => Truncate(line, style)).ToList();
     }
 
-    private static string? Closing(Observation service, ServiceProgress progress, Verdict verdict) =>
+    private static string? FinalLine(Observation service, ServiceProgress progress, Verdict verdict) =>
         verdict.Kind switch
     {
         VerdictKind.Verifying => "verify: waiting to confirm that tasks are stable",
@@ -55,12 +55,12 @@ internal static class ProgressLines
     {
         var label = style.Bars ? slot.Label.PadRight(width) : slot.Label;
         if (slot.Reason.Length > 0)
-            return $"{label}: {Paint(slot.State, Yellow, style)}: {slot.Reason}";
+            return $"{label}: {Colourize(slot.State, Yellow, style)}: {slot.Reason}";
         return style.Bars ? $"{label}: {PaddedState(slot.State, style)} {Bar(slot.State)}" : $"{label}: {slot.State}";
     }
 
     private static string PaddedState(string state, LineStyle style) =>
-        state is "running" or "complete" ? Paint(state.PadRight(9), Green, style) : state.PadRight(9);
+        state is "running" or "complete" ? Colourize(state.PadRight(9), Green, style) : state.PadRight(9);
 
     private static string Bar(string state)
     {
@@ -69,11 +69,11 @@ internal static class ProgressLines
         return $"[{new string('=', filled)}{(filled > 0 ? ">" : " ")}{new string(' ', BarWidth - filled)}]";
     }
 
-    private static string Paint(string text, string colour, LineStyle style) =>
+    private static string Colourize(string text, string colour, LineStyle style) =>
         style.Colour ? colour + text + Reset : text;
 
     /// <summary>A line that wraps would break the redrawing.</summary>
-    public static string Cut(string line, LineStyle style)
+    public static string Truncate(string line, LineStyle style)
     {
         if (style.Width <= 0)
             return line;

@@ -9,7 +9,7 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
 
     public static ProgressPrinter For(CliContext context)
     {
-        var redraw = context.ErrorIsTerminal && !context.IsDumb;
+        var redraw = context.ErrorIsTerminal && !context.IsDumbTerminal;
         return new ProgressPrinter(context.Error, redraw ? OnTerminal(context) : LineStyle.Plain, redraw);
     }
 
@@ -54,7 +54,7 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
     private string WithHints(string line)
     {
         var complete = (output as HintWriter)?.Hints.Apply(line) ?? line;
-        return complete == line ? line : ProgressLines.Cut(complete, style);
+        return complete == line ? line : ProgressLines.Truncate(complete, style);
     }
 
     /// <summary>Uses a single write to avoid flicker.</summary>

@@ -22,7 +22,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
     {
         var service = await run.Api.GetServiceAsync(id, ct);
         var tasks = await ReadTasksAsync(new("service", service.Id), ct);
-        return Observe(service, tasks.Current, tasks.Former);
+        return Observe(service, tasks.Current, tasks.Outdated);
     }
 
     /// <param name="label">a label filter that selects the services and their tasks</param>
@@ -32,20 +32,20 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         var services = await run.Api.ListServicesAsync(FilterSyntax.ToJson([label]), withStatus: false, ct);
         var tasks = await ReadTasksAsync(label, ct);
         var current = tasks.Current.ToLookup(task => task.ServiceId);
-        var former = tasks.Former.ToLookup(task => task.ServiceId);
-        return [.. services.Select(service => Observe(service, [.. current[service.Id]], former[service.Id]))];
+        var outdated = tasks.Outdated.ToLookup(task => task.ServiceId);
+        return [.. services.Select(service => Observe(service, [.. current[service.Id]], outdated[service.Id]))];
     }
 
-    private async Task<ReadTasks> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
+    private async Task<TaskLists> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
     {
         // Read the outdated tasks first. In the other order, both a task and its replacement could be missed.
-        var former = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. ActiveFilters], ct);
+        var outdated = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. ActiveFilters], ct);
         var current = await run.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
         ShowWarnings(current);
         if (_polls % PollsBetweenNodeLists == 0)
             _nodes = await run.Api.ListNodesAsync(null, ct);
         _polls++;
-        return new ReadTasks(current, [.. former.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
+        return new TaskLists(current, [.. outdated.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
     }
 
     /// <summary>A node may know more about an image than the managers did when the spec was stored.</summary>
@@ -58,13 +58,13 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         ServiceUpdateCalls.Warn(run, warnings);
     }
 
-    private Observation Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> former) =>
-        Combine(service, tasks, _nodes) with { Former = [.. former.Select(Observe)] };
+    private Observation Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated) =>
+        Combine(service, tasks, _nodes) with { Outdated = [.. outdated.Select(Observe)] };
 
     internal static Observation Combine(ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)
     {
         var mode = service.Spec.Mode;
-        var (kind, wanted) = mode switch
+        var (kind, desired) = mode switch
         {
             { Global: not null } => (ServiceKind.Global, 0UL),
             { GlobalJob: not null } => (ServiceKind.GlobalJob, 0UL),
@@ -72,16 +72,16 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
             _ => (ServiceKind.Replicated, mode?.Replicated?.Replicas ?? 1),
         };
         var iteration = service.JobStatus?.JobIteration.Index;
-        var firstDue = iteration == 0 ? service.JobStatus?.NextExecution : null;
+        var firstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null;
         var last = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
-        return new Observation(service.Spec.Name ?? service.Id, kind, (int)Math.Min(wanted, int.MaxValue))
+        return new Observation(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
         {
             UpdateState = service.UpdateStatus?.State ?? "",
             UpdateMessage = service.UpdateStatus?.Message ?? "",
             UpdateCode = service.UpdateStatus?.Code
                 ?? LegacyErrors.UpdateCodeOf(service.UpdateStatus?.Message ?? ""),
             IsCanary = service.UpdateStatus?.Canary > 0,
-            FirstDue = firstDue,
+            FirstRunAt = firstRunAt,
             Outcome = last?.Outcome ?? "",
             OutcomeMessage = last?.Message ?? "",
             Tasks = tasks.Where(task => iteration is null || (task.JobIteration?.Index ?? 0) == iteration)
@@ -94,9 +94,9 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
     private static ObservedTask Observe(TaskDto task) =>
         new(task.Slot, task.NodeId ?? "", task.Status.State ?? "new", task.DesiredState ?? "running")
         {
-            Reason = InertText.Of(task.Status.Err ?? ""),
+            Reason = SanitizedText.Of(task.Status.Err ?? ""),
             CreatedAt = task.CreatedAt,
         };
 
-    private readonly record struct ReadTasks(IReadOnlyList<TaskDto> Current, IReadOnlyList<TaskDto> Former);
+    private readonly record struct TaskLists(IReadOnlyList<TaskDto> Current, IReadOnlyList<TaskDto> Outdated);
 }

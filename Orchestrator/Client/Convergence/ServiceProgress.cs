@@ -11,10 +11,10 @@ internal sealed record ServiceProgress(IReadOnlyList<SlotProgress> Slots, int Do
     public int Failed { get; init; }
 
     /// <summary>Tasks that are no longer desired but have not stopped yet.</summary>
-    public int Leaving { get; init; }
+    public int Stopping { get; init; }
 
     /// <summary>No further change is expected.</summary>
-    public bool IsSettled => Done + Failed == Total && Leaving == 0;
+    public bool IsSettled => Done + Failed == Total && Stopping == 0;
 
     /// <summary>Running tasks may still fail.</summary>
     public bool HasRunning => Slots.Any(slot => slot.State == "running");

@@ -1,11 +1,11 @@
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>A snapshot of a stack's service, with its progress and verdict.</summary>
-internal sealed record ObservedService(Observation Seen, ServiceProgress Progress, Verdict Verdict)
+internal sealed record ObservedService(Observation State, ServiceProgress Progress, Verdict Verdict)
 {
     public bool IsConverged => Verdict.Kind == VerdictKind.Converged;
 
-    public bool IsOver => Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended;
+    public bool HasFailed => Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended;
 }
 
 /// <summary>Renders a stack's progress as lines of text. Pure.</summary>
@@ -23,25 +23,25 @@ internal static class StackLines
         [
             .. shown.SelectMany(service => LinesOf(service, style)).Take(maxLines)
                 .Append($"overall progress: {done} out of {stack.Count} services")
-                .Select(line => ProgressLines.Cut(line, style)),
+                .Select(line => ProgressLines.Truncate(line, style)),
         ];
     }
 
     private static IEnumerable<string> LinesOf(ObservedService service, LineStyle style)
     {
-        var (seen, progress, verdict) = service;
-        yield return seen.FirstDue is not null
-            ? $"{seen.Name}: {verdict.Message}"
-            : $"{seen.Name}: {progress.Done} out of {progress.Total} tasks" + (verdict.Kind switch
+        var (state, progress, verdict) = service;
+        yield return state.FirstRunAt is not null
+            ? $"{state.Name}: {verdict.Message}"
+            : $"{state.Name}: {progress.Done} out of {progress.Total} tasks" + (verdict.Kind switch
             {
                 VerdictKind.Verifying => ", waiting to confirm that tasks are stable",
-                VerdictKind.Converged when seen.IsUnverified => $", {seen.UpdateMessage}",
-                VerdictKind.Converged => seen.IsJob ? " completed" : ", converged",
-                _ when seen.UpdateState == "rollback_started" => $", rolling back: {seen.UpdateMessage}",
-                _ when seen.IsHeld || seen.IsAnalyzed => $", {seen.UpdateMessage}",
+                VerdictKind.Converged when state.IsUnverified => $", {state.UpdateMessage}",
+                VerdictKind.Converged => state.IsJob ? " completed" : ", converged",
+                _ when state.UpdateState == "rollback_started" => $", rolling back: {state.UpdateMessage}",
+                _ when state.IsHeld || state.IsAnalyzed => $", {state.UpdateMessage}",
                 _ => "",
             });
         foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxStuck))
-            yield return $"{seen.Name} {ProgressLines.Line(slot, 0, style)}";
+            yield return $"{state.Name} {ProgressLines.Line(slot, 0, style)}";
     }
 }

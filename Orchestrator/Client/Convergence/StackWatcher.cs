@@ -32,11 +32,11 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     {
         var trackers = services.ToImmutableSortedDictionary(
             name => name, name => new ConvergenceTracker(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
-        var reader = new ServiceObserver(run, printer);
+        var observer = new ServiceObserver(run, printer);
         var failures = new FailureReporter(run, printer);
         var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line))
         {
-            OutageWarnings = () => _last.SelectMany(service => OutageWarnings.Of(service.Seen)),
+            OutageWarnings = () => _last.SelectMany(service => OutageWarnings.Of(service.State)),
         };
         try
         {
@@ -55,7 +55,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         {
             // Read the status first, so that the services read afterwards explain its outcome.
             _status = Revision is { } number ? await ReadStatusAsync(number, token) : null;
-            var seen = (await reader.ReadAllAsync(label, token))
+            var seen = (await observer.ReadAllAsync(label, token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
             var removedName = trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name));
             if (_status?.State == DeploymentStatusDto.Superseded)
@@ -63,10 +63,10 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             if (_status is null && removedName is not null)
                 throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
             _last =
-                [.. trackers.Where(one => seen.ContainsKey(one.Key)).Select(one => Judge(seen[one.Key], one.Value))];
+                [.. trackers.Where(pair => seen.ContainsKey(pair.Key)).Select(pair => Evaluate(seen[pair.Key], pair.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
-            if (_status is null ? _last.Any(service => service.IsOver) : _status.State == DeploymentStatusDto.Failed)
+            if (_status is null ? _last.Any(service => service.HasFailed) : _status.State == DeploymentStatusDto.Failed)
                 throw Failed();
             if (_status is null)
                 return _last.All(service => service.IsConverged);
@@ -93,10 +93,10 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         removed is null ? null : $"service {removed} was removed during the deployment",
         $"Nothing further is pruned. See: swarmnet stack history {stack}");
 
-    private ObservedService Judge(Observation seen, ConvergenceTracker tracker)
+    private ObservedService Evaluate(Observation seen, ConvergenceTracker tracker)
     {
         var progress = ProgressEvaluator.Evaluate(seen);
-        var verdict = tracker.Step(seen, progress, run.Now);
+        var verdict = tracker.Evaluate(seen, progress, run.Now);
         if (_status?.State == DeploymentStatusDto.Succeeded && verdict.Kind != VerdictKind.Converged)
             verdict = new Verdict(VerdictKind.Converged);
         return new ObservedService(seen, progress, verdict);
@@ -107,13 +107,13 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     {
         CliException[] failed =
         [
-            .. _last.Where(service => service.IsOver)
-                .Select(service => ConvergenceWatcher.Failed(service.Seen, service.Verdict, service.Progress)),
+            .. _last.Where(service => service.HasFailed)
+                .Select(service => ConvergenceWatcher.Failed(service.State, service.Verdict, service.Progress)),
         ];
         var undo = $"Undo the whole deployment: swarmnet stack rollback {stack}";
         if (failed.Length == 0)
             return new CliException(
-                ExitCode.NotConverged, InertText.Of(_status!.Message ?? ""), null,
+                ExitCode.NotConverged, SanitizedText.Of(_status!.Message ?? ""), null,
                 $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
         foreach (var failure in failed[..^1])
             run.Hints.Apply(failure).WriteTo(run.Error);
@@ -136,7 +136,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
                 details.AddRange(reasons.Split('\n').Select(reason => $"  {reason}"));
         }
         if (_status?.Message is { } message)
-            details.Add(InertText.Of(message));
+            details.Add(SanitizedText.Of(message));
         return new CliException(
             ExitCode.NotConverged, $"stack {stack} has not converged within {time}{count}", string.Join('\n', details),
             $"The deployment continues in the background. See: swarmnet stack ps {stack}");

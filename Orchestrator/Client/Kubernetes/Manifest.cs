@@ -23,7 +23,7 @@ public sealed class Manifest
     /// <summary>Empty if the object has no metadata.namespace.</summary>
     public required string Namespace { get; init; }
 
-    public ComposePlace Place => Body.Place;
+    public SourceLocation Location => Body.Location;
 
     internal YamlMap Body { get; init; } = null!;
 
@@ -35,7 +35,7 @@ public sealed class Manifest
     /// secrets or configs that exist already.
     /// </summary>
     public string ToStoredText() =>
-        YamlWriter.Write(Kind is "Secret" or "ConfigMap" ? WithoutValues() : Body, dollarsAreText: false);
+        YamlWriter.Write(Kind is "Secret" or "ConfigMap" ? WithoutValues() : Body, escapeDollars: false);
 
     private YamlMap WithoutValues()
     {
@@ -43,14 +43,14 @@ public sealed class Manifest
             return Body;
         string[] dataFields = ["data", "stringData", "binaryData"];
         var keys = dataFields.SelectMany(dataField => (Body.Find(dataField) as YamlMap)?.Entries ?? [])
-            .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Place));
+            .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Location));
         // A misspelled field may hold values too.
         var identity = Body.Entries.Where(entry => entry.Key is "apiVersion" or "kind" or "metadata");
-        var body = new YamlMap([.. identity], Place).With(StoredKeys, new YamlList([.. keys], Place));
+        var body = new YamlMap([.. identity], Location).With(StoredKeys, new YamlList([.. keys], Location));
         if (Body.Find("metadata") is not YamlMap metadata || metadata.Find("annotations") is not YamlMap annotations)
             return body;
         // Other annotations may repeat the values, as kubectl's copy of the last applied object does.
-        YamlMap kept = new([.. annotations.Entries.Where(entry => entry.Key == HookAnnotation)], Place);
+        YamlMap kept = new([.. annotations.Entries.Where(entry => entry.Key == HookAnnotation)], Location);
         return body.With("metadata", metadata.With("annotations", kept));
     }
 }

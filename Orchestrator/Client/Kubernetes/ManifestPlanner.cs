@@ -28,9 +28,9 @@ public static class ManifestPlanner
             plans.AddRange(sets.Select(set => NamespaceTranslation.Plan(set, volumes)));
             volumes.ReportUnclaimed();
             objects.ForEach(MisplacedSettings.Warn);
-            HookTranslation.WarnOfNamespaces(sets);
-            UnreachablePeers.WarnOfNamespaces(objects);
-            UnreachablePeers.WarnOfApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);
+            HookTranslation.WarnAboutNamespaces(sets);
+            UnreachablePeers.WarnAboutNamespaces(objects);
+            UnreachablePeers.WarnAboutApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);
         }
         if (!problems.HasErrors)
             foreach (var obj in objects.Where(obj => !problems.WasSkipped(obj.Root.Value!)))
@@ -49,7 +49,7 @@ public static class ManifestPlanner
                 continue;
             var key = (ns, obj.Kind, obj.Name);
             if (!objects.TryAdd(key, obj))
-                obj.Root.Error($"is already defined at {objects[key].Root.Place}");
+                obj.Root.Error($"is already defined at {objects[key].Root.Location}");
         }
         return [.. objects.Values];
     }
@@ -67,8 +67,8 @@ public static class ManifestPlanner
         switch (KubernetesSchema.KindsByName.GetValueOrDefault(obj.Kind))
         {
             case null:
-                root.Error($"the kind is not supported ({Shown.Short(version)}). "
-                    + (Suggestions.DidYouMean(Shown.Short(obj.Kind), KubernetesSchema.KindsByName.Keys)
+                root.Error($"the kind is not supported ({Excerpt.Of(version)}). "
+                    + (Suggestions.DidYouMean(Excerpt.Of(obj.Kind), KubernetesSchema.KindsByName.Keys)
                         ?? "Remove the object"));
                 return false;
             case { Support: FieldSupport.Refused } rule:
@@ -78,7 +78,7 @@ public static class ManifestPlanner
                 root.Skip($"has no effect: {rule.Note}");
                 return false;
             case var rule when !rule.Versions.Contains(version):
-                root["apiVersion"].Error($"{Shown.Short(version)} is not supported: use {rule.Versions[0]}");
+                root["apiVersion"].Error($"{Excerpt.Of(version)} is not supported: use {rule.Versions[0]}");
                 return false;
         }
         SchemaCheck.Check(root, obj.Kind);
@@ -86,7 +86,7 @@ public static class ManifestPlanner
             root["metadata"]["name"].Error($"use at most {MaxNameLength} lower-case letters, digits, hyphens and "
                 + "dots, starting and ending with a letter or digit");
         else if (!ObjectNames.IsValid(obj.Namespace, MaxNamespaceLength, "-"))
-            root.Error($"\"{Shown.Short(obj.Namespace)}\" is not a valid namespace: use at most {MaxNamespaceLength} "
+            root.Error($"\"{Excerpt.Of(obj.Namespace)}\" is not a valid namespace: use at most {MaxNamespaceLength} "
                 + "lower-case letters, digits and hyphens");
         return true;
     }

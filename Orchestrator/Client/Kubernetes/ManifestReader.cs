@@ -10,13 +10,13 @@ public static partial class ManifestReader
     /// <summary>Whether the file holds Kubernetes objects rather than a Compose file. It need not be valid.</summary>
     public static bool IsManifest(byte[] content)
     {
-        if (content.Length > SourceFiles.Largest)
+        if (content.Length > SourceFiles.MaxBytes)
             return HasMarker(content);
         var text = "";
         try
         {
-            text = JoinedEncodings.Decode(content);
-            return JoinedFiles.Read(text, new ComposeFile("", "", ""), new ProblemList()).OfType<YamlMap>()
+            text = MixedEncodings.Decode(content);
+            return ConcatenatedFiles.Read(text, new ComposeFile("", "", ""), new ProblemList()).OfType<YamlMap>()
                 .Any(map => (map.Find("apiVersion") ?? map.Find("kind")) is not null && map.Find("services") is null);
         }
         catch (Exception e) when (e is ComposeException or FormatException)
@@ -32,21 +32,21 @@ public static partial class ManifestReader
         var (problems, manifests, total) = (new ProblemList(), new List<Manifest>(), 0L);
         foreach (var (file, content) in files)
         {
-            var place = new ComposePlace(file, 0);
-            if (content.Length > SourceFiles.Largest)
-                throw problems.Fatal(place, $"the file is too large: the limit is {SourceFiles.Largest} bytes. Split "
+            var location = new SourceLocation(file, 0);
+            if (content.Length > SourceFiles.MaxBytes)
+                throw problems.Fatal(location, $"the file is too large: the limit is {SourceFiles.MaxBytes} bytes. Split "
                     + "it into several files in one folder");
             if ((total += content.Length) > SourceFiles.MaxCombinedBytes)
                 throw problems.Fatal(
-                    place, $"the files exceed the total limit of {SourceFiles.MaxCombinedBytes / 1_000_000} MB");
+                    location, $"the files exceed the total limit of {SourceFiles.MaxCombinedBytes / 1_000_000} MB");
             try
             {
-                foreach (var document in JoinedFiles.Read(JoinedEncodings.Decode(content), file, problems))
+                foreach (var document in ConcatenatedFiles.Read(MixedEncodings.Decode(content), file, problems))
                     Add(document, manifests, problems);
             }
             catch (FormatException e)
             {
-                problems.Error(place, e.Message);
+                problems.Error(location, e.Message);
             }
         }
         if (problems.HasErrors)
@@ -62,22 +62,22 @@ public static partial class ManifestReader
             return;
         if (document is not YamlMap body || TextOf(body, "kind") is not { } kind)
         {
-            problems.Error(document.Place, "expected a Kubernetes object with the fields apiVersion and kind");
+            problems.Error(document.Location, "expected a Kubernetes object with the fields apiVersion and kind");
             return;
         }
         if (kind.EndsWith("List", StringComparison.Ordinal) && body.Entries.Any(entry => entry.Key == "items"))
         {
             if (body.Find("items") is not (null or YamlList))
-                problems.Error(body.Place, $"{Shown.Short(kind)}: items: expected a list");
+                problems.Error(body.Location, $"{Excerpt.Of(kind)}: items: expected a list");
             foreach (var item in (body.Find("items") as YamlList)?.Items ?? [])
                 Add(item, manifests, problems);
             return;
         }
         var metadata = body.Find("metadata") as YamlMap;
         if (TextOf(body, "apiVersion") is not { } version)
-            problems.Error(body.Place, $"{Shown.Short(kind)}: apiVersion is missing");
+            problems.Error(body.Location, $"{Excerpt.Of(kind)}: apiVersion is missing");
         else if (TextOf(metadata, "name") is not { } name)
-            problems.Error(body.Place, $"{Shown.Short(kind)}: metadata.name is missing"
+            problems.Error(body.Location, $"{Excerpt.Of(kind)}: metadata.name is missing"
                 + (metadata?.Find("generateName") is null ? "" : "; generateName is not supported"));
         else
             manifests.Add(new Manifest
@@ -92,7 +92,7 @@ public static partial class ManifestReader
 
     /// <summary>For content that cannot be decoded. Without its NUL bytes, UTF-16 matches too.</summary>
     private static bool HasMarker(byte[] content) => Marker().IsMatch(
-        System.Text.Encoding.Latin1.GetString([.. content.Take(SourceFiles.Largest).Where(b => b is > 0 and < 128)]));
+        System.Text.Encoding.Latin1.GetString([.. content.Take(SourceFiles.MaxBytes).Where(b => b is > 0 and < 128)]));
 
     [GeneratedRegex("""^apiVersion:|"apiVersion" ?:""", RegexOptions.Multiline)]
     private static partial Regex Marker();

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Logs;
 internal static class LogClient
 {
     public static Task<Stream> StreamLogsAsync(
-        this ApiClient api, LogTarget target, LogSelection lines, bool details, CancellationToken ct)
+        this ApiClient api, LogTarget target, LogSelection selection, bool details, CancellationToken ct)
     {
         var collection = target.Scope switch
         {
@@ -16,10 +16,10 @@ internal static class LogClient
         };
         var path = ApiQuery.With(
             ApiQuery.Path(collection, target.Name, "/logs"), ("stdout", "1"), ("stderr", "1"),
-            ("follow", lines.Follow ? "1" : null), ("since", lines.Since), ("until", lines.Until), ("grep", lines.Grep),
-            ("regex", lines.Regex), ("timestamps", lines.Timestamps ? "1" : null), ("tail", lines.Tail),
-            ("task", lines.Task), ("details", details ? "1" : null), ("container", lines.Container),
-            ("all-containers", lines.AllContainers ? "1" : null));
+            ("follow", selection.Follow ? "1" : null), ("since", selection.Since), ("until", selection.Until), ("grep", selection.Grep),
+            ("regex", selection.Regex), ("timestamps", selection.Timestamps ? "1" : null), ("tail", selection.Tail),
+            ("task", selection.Task), ("details", details ? "1" : null), ("container", selection.Container),
+            ("all-containers", selection.AllContainers ? "1" : null));
         return api.StreamAsync(path, ct);
     }
 }

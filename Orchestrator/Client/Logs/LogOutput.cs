@@ -7,7 +7,7 @@ internal sealed class LogOutput(CliContext context) : IAsyncDisposable
     private readonly BufferedStream _error = new(context.OpenErrorOutput());
 
     /// <param name="error">selects stderr. The other stream is flushed first, since both may be one file.</param>
-    public async Task<Stream> ToAsync(bool error, CancellationToken ct)
+    public async Task<Stream> SelectAsync(bool error, CancellationToken ct)
     {
         await (error ? _out : _error).FlushAsync(ct);
         return error ? _error : _out;

@@ -17,7 +17,7 @@ internal sealed class LogPrefixes(Invocation run)
     private int _width;
 
     /// <summary>Loads the existing tasks, so that the columns align from the first line.</summary>
-    public async Task LearnAsync(IReadOnlyList<ServiceDto> services, CancellationToken ct)
+    public async Task LoadAsync(IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
         foreach (var service in services)
             _services[service.Id] = service.Spec.Name ?? service.Id;
@@ -29,7 +29,7 @@ internal sealed class LogPrefixes(Invocation run)
         _width = _labels.Values.Select(label => label.Length).DefaultIfEmpty().Max();
     }
 
-    public async Task<string> ForAsync(ParsedLine line, CancellationToken ct)
+    public async Task<string> GetAsync(ParsedLine line, CancellationToken ct)
     {
         if (!_labels.TryGetValue(line.TaskId, out var label))
             _labels[line.TaskId] = label = await LookUpAsync(line, ct);

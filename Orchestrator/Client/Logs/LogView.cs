@@ -32,15 +32,15 @@ internal static class LogView
     ];
 
     public static async Task<int> ShowAsync(
-        Invocation run, LogTarget target, LogSelection lines, IReadOnlyList<ServiceDto> services, CancellationToken ct)
+        Invocation run, LogTarget target, LogSelection selection, IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
-        if (lines.SelectsContainers)
-            await run.Api.RequirePodsAsync(lines.AllContainers ? AllContainers : ContainerFlag.Name, ct);
-        var isTerminal = !lines.SelectsContainers && services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
+        if (selection.SelectsContainers)
+            await run.Api.RequirePodsAsync(selection.AllContainers ? AllContainers : ContainerFlag.Name, ct);
+        var isTerminal = !selection.SelectsContainers && services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
         var prefixes = run.IsOn("--raw") || isTerminal ? null : new LogPrefixes(run);
         if (prefixes is not null)
-            await prefixes.LearnAsync(services, ct);
-        await using var stream = await run.Api.StreamLogsAsync(target, lines, details: prefixes is not null, ct);
+            await prefixes.LoadAsync(services, ct);
+        await using var stream = await run.Api.StreamLogsAsync(target, selection, details: prefixes is not null, ct);
         await run.Out.FlushAsync(ct);
         if (isTerminal)
         {
@@ -77,7 +77,7 @@ internal static class LogView
     private static string? ParseTime(Invocation run, string flag) =>
         run.Text(flag) is { } time ? run.Read(flag, time, text => TimeSyntax.ParseSince(text, run.Now)) : null;
 
-    private static string ParseTail(string text) => text == All ? All : Invariantly.Text(Invocation.ParseCount(text));
+    private static string ParseTail(string text) => text == All ? All : Numbers.Text(Invocation.ParseCount(text));
 
     private static async Task PrintAsync(
         Invocation run, IAsyncEnumerable<ReceivedLogLine> frames, LogPrefixes? prefixes, CancellationToken ct)
@@ -86,7 +86,7 @@ internal static class LogView
         await using var output = new LogOutput(run.Context);
         await foreach (var frame in frames.WithCancellation(ct))
         {
-            var stream = await output.ToAsync(error: frame.Stream != ReceivedStream.Out, ct);
+            var stream = await output.SelectAsync(error: frame.Stream != ReceivedStream.Out, ct);
             if (frame.Stream == ReceivedStream.Gap)
             {
                 await stream.WriteAsync((byte[])[.. "Warning: "u8, .. frame.Text.Span, (byte)'\n'], ct);
@@ -96,7 +96,7 @@ internal static class LogView
             if (prefixes is not null)
             {
                 var line = LogLineParser.Parse(text, run.IsOn("--timestamps"));
-                await stream.WriteAsync(Encoding.UTF8.GetBytes(await HeadAsync(run, line, prefixes, ct)), ct);
+                await stream.WriteAsync(Encoding.UTF8.GetBytes(await PrefixAsync(run, line, prefixes, ct)), ct);
                 text = line.Message;
             }
             await stream.WriteAsync(text, ct);
@@ -107,11 +107,11 @@ internal static class LogView
         }
     }
 
-    private static async Task<string> HeadAsync(
+    private static async Task<string> PrefixAsync(
         Invocation run, ParsedLine line, LogPrefixes prefixes, CancellationToken ct)
     {
         var time = line.Time.Length > 0 ? line.Time + " " : "";
         var details = run.IsOn("--details") && line.Details.Length > 0 ? line.Details + " " : "";
-        return $"{time}{await prefixes.ForAsync(line, ct)}{details}";
+        return $"{time}{await prefixes.GetAsync(line, ct)}{details}";
     }
 }

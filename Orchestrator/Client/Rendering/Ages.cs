@@ -28,6 +28,6 @@ public static class Ages
     }
 
     /// <summary><c>5 seconds ago</c>; empty for an unset time.</summary>
-    public static string Ago(DateTimeOffset moment, DateTimeOffset now) =>
-        moment.Year <= 1 ? "" : Describe(now - moment).ToLowerInvariant() + " ago";
+    public static string Ago(DateTimeOffset time, DateTimeOffset now) =>
+        time.Year <= 1 ? "" : Describe(now - time).ToLowerInvariant() + " ago";
 }

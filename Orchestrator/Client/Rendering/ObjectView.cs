@@ -9,12 +9,12 @@ public static class ObjectView
     {
         if (string.IsNullOrEmpty(format) || format == "json")
         {
-            var list = new JsonArray([.. objects.Select(found => found.DeepClone())]);
+            var list = new JsonArray([.. objects.Select(obj => obj.DeepClone())]);
             output.WriteLine(format == "json" ? JsonText.Compact(list) : JsonText.Indented(list));
             return;
         }
         var template = FormatOption.Parse(format);
-        foreach (var found in objects)
-            output.WriteLine(FormatOption.Render(template, format, found, schema));
+        foreach (var obj in objects)
+            output.WriteLine(FormatOption.Render(template, format, obj, schema));
     }
 }

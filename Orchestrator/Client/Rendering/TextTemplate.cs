@@ -54,7 +54,7 @@ public sealed class TextTemplate
         {
             if (schema.Element is not null)
                 return $"a list has no field \"{field}\": use {{{{range}}}} or {{{{index}}}}";
-            var hint = Suggestions.DidYouMean(field, schema.Fields) is { } meant ? $"{meant} " : "";
+            var hint = Suggestions.DidYouMean(field, schema.Fields) is { } suggestion ? $"{suggestion} " : "";
             return $"there is no field \"{field}\". {hint}Fields: {string.Join(", ", schema.Fields)}";
         }
     }

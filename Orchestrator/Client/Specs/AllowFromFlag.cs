@@ -11,11 +11,11 @@ internal static class AllowFromFlag
     {
         Section = OptionFlags.SectionOf(Option),
         Value = Option.Type.Name,
-        Removed = "an allowed service; removing the last one leaves none, and removing none allows all",
+        RemoveHelp = "an allowed service; removing the last one leaves none, and removing none allows all",
         Parse = text => OptionTypes.SplitItems(Option.Type.Normalize(text), allowsCommas: false),
         Key = item => item.ToLowerInvariant(),
         Split = text => OptionTypes.SplitItems(text, allowsCommas: false),
-        Means = (text, item) =>
+        Matches = (text, item) =>
             text.Equals(text.Contains(':') ? item : item.Split(':')[0], StringComparison.OrdinalIgnoreCase),
         Get = Read,
         Set = Write,

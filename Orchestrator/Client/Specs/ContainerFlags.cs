@@ -62,9 +62,9 @@ internal static class ContainerFlags
         container.CapabilityDrop = Merge(container.CapabilityDrop, dropped, added);
     }
 
-    private static List<string>? Merge(IReadOnlyList<string>? old, List<string> more, List<string> toRemove)
+    private static List<string>? Merge(IReadOnlyList<string>? old, List<string> toAdd, List<string> toRemove)
     {
-        var merged = (old ?? []).Except(toRemove, StringComparer.Ordinal).Union(more, StringComparer.Ordinal)
+        var merged = (old ?? []).Except(toRemove, StringComparer.Ordinal).Union(toAdd, StringComparer.Ordinal)
             .Order(StringComparer.Ordinal).ToList();
         return merged.Count == 0 ? null : merged;
     }

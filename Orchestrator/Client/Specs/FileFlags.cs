@@ -37,7 +37,7 @@ internal static class FileFlags
         where T : INamedFile
     {
         var names = run.List(flag);
-        ListFlag.WarnOfMissing(run, flag, names.Where(name => files?.Any(file => Matches(name, file)) != true));
+        ListFlag.WarnIfMissing(run, flag, names.Where(name => files?.Any(file => Matches(name, file)) != true));
         return names.Count == 0 || files is null
             ? files
             : [.. files.Where(file => !names.Any(name => Matches(name, file)))];
@@ -78,7 +78,7 @@ internal static class FileFlags
             .ToDictionary(file => file.Spec.Name ?? "", file => file.Id, StringComparer.Ordinal);
         foreach (var file in files)
             file.Id = ids.GetValueOrDefault(file.Name!);
-        return files.Where(file => file.Id is null).Select(file => $"{kind.Word} {file.Name}").Distinct();
+        return files.Where(file => file.Id is null).Select(file => $"{kind.Name} {file.Name}").Distinct();
     }
 
     /// <summary>Replaces a file with the same target in place, because reordering would replace the tasks.</summary>

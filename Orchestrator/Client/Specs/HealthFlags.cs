@@ -7,7 +7,7 @@ internal static class HealthFlags
 {
     private const string None = "NONE";
 
-    private static readonly string[] Details =
+    private static readonly string[] SettingFlags =
     [
         "--health-cmd", "--health-interval", "--health-retries", "--health-start-interval", "--health-start-period",
         "--health-timeout",
@@ -26,7 +26,7 @@ internal static class HealthFlags
 
     public static void Apply(Invocation run, ServiceSpecDto spec)
     {
-        var given = Details.Where(run.Has).ToList();
+        var given = SettingFlags.Where(run.Has).ToList();
         if (run.IsOn("--no-healthcheck"))
         {
             if (given.Count > 0)

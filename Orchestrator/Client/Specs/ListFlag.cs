@@ -17,14 +17,14 @@ internal abstract record ListFlag(string Name, string Description)
     public string? Alias { get; init; }
 
     /// <summary>Describes the argument of --X-rm in help.</summary>
-    public string Removed { get; init; } = "a value";
+    public string RemoveHelp { get; init; } = "a value";
 
     public Option CreateOption => Flag.List("--" + Name, Description, Value, Alias).In(Section);
 
     public IEnumerable<Option> UpdateOptions =>
     [
         Flag.List($"--{Name}-add", $"Add or replace: {Description}", Value).In(Section),
-        Flag.List($"--{Name}-rm", $"Remove {Removed}").In(Section),
+        Flag.List($"--{Name}-rm", $"Remove {RemoveHelp}").In(Section),
     ];
 
     public void ApplyCreate(Invocation run, ServiceSpecDto spec) => Add(run, "--" + Name, spec);
@@ -36,7 +36,7 @@ internal abstract record ListFlag(string Name, string Description)
     }
 
     /// <summary>A missing entry is not an error, so that scripts can be rerun. The warning reveals typos.</summary>
-    public static void WarnOfMissing(Invocation run, string flag, IEnumerable<string> texts)
+    public static void WarnIfMissing(Invocation run, string flag, IEnumerable<string> texts)
     {
         foreach (var text in texts)
             run.Error.WriteLine(
@@ -60,7 +60,7 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
     public required Action<ServiceSpecDto, IReadOnlyList<T>?> Set { get; init; }
 
     /// <summary>Whether an argument of --X-rm matches a value. By default it is compared with the key.</summary>
-    public Func<string, T, bool>? Means { get; init; }
+    public Func<string, T, bool>? Matches { get; init; }
 
     /// <summary>Splits a text given to --X-rm, if --X-add takes several values in one text.</summary>
     public Func<string, string[]>? Split { get; init; }
@@ -81,8 +81,8 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
         var texts = run.List(flag).SelectMany(text => Split?.Invoke(text) is [_, ..] items ? items : [text]).ToList();
         if (texts.Count == 0)
             return;
-        var (values, matches) = (Get(spec) ?? [], Means ?? ((text, value) => Key(value) == text));
-        WarnOfMissing(run, flag, texts.Where(text => !values.Any(value => matches(text, value))));
+        var (values, matches) = (Get(spec) ?? [], Matches ?? ((text, value) => Key(value) == text));
+        WarnIfMissing(run, flag, texts.Where(text => !values.Any(value => matches(text, value))));
         if (values.Count > 0)
             Set(spec, values.Where(value => !texts.Any(text => matches(text, value))).ToList());
     }
@@ -106,7 +106,7 @@ internal sealed record MapFlag(string Name, string Description) : ListFlag(Name,
         if (run.List(flag) is not { Count: > 0 } keys)
             return;
         var map = Get(spec);
-        WarnOfMissing(run, flag, keys.Where(key => map?.ContainsKey(key) != true));
+        WarnIfMissing(run, flag, keys.Where(key => map?.ContainsKey(key) != true));
         if (map is not null)
             Set(spec, KeyValues.Without(map, keys));
     }

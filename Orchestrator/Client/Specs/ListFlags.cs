@@ -15,7 +15,7 @@ internal static class ListFlags
         AllowFromFlag.Create(),
         new SecurityFlag
         {
-            Section = FlagSection.Container, Value = "option", Removed = "a security option by its name",
+            Section = FlagSection.Container, Value = "option", RemoveHelp = "a security option by its name",
         },
     ];
 
@@ -24,20 +24,20 @@ internal static class ListFlags
         new MapFlag("label", "Label of the service, key=value")
         {
             Section = FlagSection.General,
-            Alias = "-l", Removed = "a label by its key",
+            Alias = "-l", RemoveHelp = "a label by its key",
             Get = spec => spec.Labels, Set = (spec, map) => spec.Labels = map,
         },
         new MapFlag("container-label", "Label of the containers, key=value")
         {
             Section = FlagSection.Container,
-            Removed = "a container label by its key",
+            RemoveHelp = "a container label by its key",
             Get = spec => spec.Container().Labels,
             Set = (spec, map) => spec.Container().Labels = map,
         },
         new MapFlag("sysctl", "Kernel parameter in the container, name=value")
         {
             Section = FlagSection.Container,
-            Removed = "a kernel parameter by its name",
+            RemoveHelp = "a kernel parameter by its name",
             Get = spec => spec.Container().Sysctls,
             Set = (spec, map) => spec.Container().Sysctls = map,
         },
@@ -48,20 +48,20 @@ internal static class ListFlags
         new OrderedFlag<string>("constraint", "Placement constraint: node.role==worker, node.labels.disk!=hdd")
         {
             Section = FlagSection.Placement,
-            Removed = "a constraint; equivalent spellings match",
+            RemoveHelp = "a constraint; equivalent spellings match",
             Parse = text => [ResourceSyntax.ParseConstraint(text)],
-            Key = Constraint.MeaningOf,
-            Means = (text, value) => Constraint.MeaningOf(text) == Constraint.MeaningOf(value),
+            Key = Constraint.Canonicalize,
+            Matches = (text, value) => Constraint.Canonicalize(text) == Constraint.Canonicalize(value),
             Get = spec => spec.Placement().Constraints,
             Set = (spec, list) => spec.Placement().Constraints = list,
         },
         new OrderedFlag<string>(ServiceOptions.Affinities.Flag[2..], ServiceOptions.Affinities.Help)
         {
             Section = FlagSection.Placement,
-            Removed = "an affinity; equivalent spellings match",
+            RemoveHelp = "an affinity; equivalent spellings match",
             Parse = text => [text],
-            Key = Affinity.MeaningOf,
-            Means = (text, value) => Affinity.MeaningOf(text) == Affinity.MeaningOf(value),
+            Key = Affinity.Canonicalize,
+            Matches = (text, value) => Affinity.Canonicalize(text) == Affinity.Canonicalize(value),
             Get = AffinityLabel.Read,
             Set = AffinityLabel.Write,
         },
@@ -69,11 +69,11 @@ internal static class ListFlags
         {
             Section = FlagSection.Storage,
             Value = ServiceOptions.VolumesFrom.Type.Name,
-            Removed = "the shared volumes of a service",
+            RemoveHelp = "the shared volumes of a service",
             Parse = text => [text],
             Key = source => source.Split(':')[0],
             Split = text => OptionTypes.SplitItems(text, allowsCommas: false),
-            Means = (text, source) => text.Split(':')[0] == source.Split(':')[0],
+            Matches = (text, source) => text.Split(':')[0] == source.Split(':')[0],
             Get = spec => spec.Labels?.GetValueOrDefault(ServiceOptions.VolumesFrom.Label)
                 ?.Split(',', StringSplitOptions.TrimEntries),
             Set = (spec, sources) => spec.Labels =
@@ -82,34 +82,34 @@ internal static class ListFlags
         new OrderedFlag<string>("dns", "DNS server")
         {
             Section = FlagSection.Networking,
-            Removed = "a DNS server", Parse = text => [ParseAddress(text)], Key = NormalizeAddress,
-            Means = (text, value) => NormalizeAddress(text) == NormalizeAddress(value),
+            RemoveHelp = "a DNS server", Parse = text => [ParseAddress(text)], Key = NormalizeAddress,
+            Matches = (text, value) => NormalizeAddress(text) == NormalizeAddress(value),
             Get = spec => spec.Dns().Nameservers, Set = (spec, list) => spec.Dns().Nameservers = list,
         },
         new OrderedFlag<string>("dns-option", "DNS option, as in resolv.conf")
         {
             Section = FlagSection.Networking,
-            Removed = "a DNS option", Parse = text => [text], Key = text => text,
+            RemoveHelp = "a DNS option", Parse = text => [text], Key = text => text,
             Get = spec => spec.Dns().Options, Set = (spec, list) => spec.Dns().Options = list,
         },
         new OrderedFlag<string>("dns-search", "DNS search domain")
         {
             Section = FlagSection.Networking,
-            Removed = "a DNS search domain", Parse = text => [text], Key = NormalizeDomain,
-            Means = (text, value) => NormalizeDomain(text) == NormalizeDomain(value),
+            RemoveHelp = "a DNS search domain", Parse = text => [text], Key = NormalizeDomain,
+            Matches = (text, value) => NormalizeDomain(text) == NormalizeDomain(value),
             Get = spec => spec.Dns().Search, Set = (spec, list) => spec.Dns().Search = list,
         },
         new OrderedFlag<string>("group", "Additional group of the user in the container")
         {
             Section = FlagSection.Container,
-            Removed = "an additional group", Parse = text => [text], Key = text => text,
+            RemoveHelp = "an additional group", Parse = text => [text], Key = text => text,
             Get = spec => spec.Container().Groups, Set = (spec, list) => spec.Container().Groups = list,
         },
         new OrderedFlag<string>("host", "Entry in /etc/hosts, name:ip")
         {
             Section = FlagSection.Networking,
-            Removed = "a hosts entry by its name", Parse = text => [ResourceSyntax.ParseHost(text)], Key = text => text,
-            Means = MatchesHost,
+            RemoveHelp = "a hosts entry by its name", Parse = text => [ResourceSyntax.ParseHost(text)], Key = text => text,
+            Matches = MatchesHost,
             Get = spec => spec.Container().Hosts, Set = (spec, list) => spec.Container().Hosts = list,
         },
     ];
@@ -119,7 +119,7 @@ internal static class ListFlags
         {
             Section = FlagSection.Container,
             Alias = "-e",
-            Removed = "an environment variable by its name",
+            RemoveHelp = "an environment variable by its name",
             Parse = text => [resolve(text)],
             Key = KeyValues.KeyOf,
             Get = spec => spec.Container().Env,
@@ -130,12 +130,12 @@ internal static class ListFlags
     {
         Section = FlagSection.Container,
         Value = ServiceOptions.Devices.Type.Name,
-        Removed = "a device by its host or container path",
+        RemoveHelp = "a device by its host or container path",
         Parse = text => HostDeviceMapping.Parse(text) is null
             ? throw new FormatException($"expected {HostDeviceMapping.Syntax}")
             : [text],
         Key = text => HostDeviceMapping.Parse(text)?.Target ?? text,
-        Means = (text, device) => text == device || device.Split(':').Contains(text),
+        Matches = (text, device) => text == device || device.Split(':').Contains(text),
         Get = spec => spec.Labels?.GetValueOrDefault(ServiceOptions.Devices.Label)
             ?.Split(',', StringSplitOptions.TrimEntries),
         Set = (spec, devices) => spec.Labels =
@@ -148,9 +148,9 @@ internal static class ListFlags
             "mount", "Volume, bind, tmpfs or scratch mount: type=bind,source=/a,target=/b,readonly")
         {
             Section = FlagSection.Storage,
-            Value = "mount", Removed = "a mount by its target", Parse = text => [MountSyntax.Parse(text)],
+            Value = "mount", RemoveHelp = "a mount by its target", Parse = text => [MountSyntax.Parse(text)],
             Key = mount => NormalizePath(mount.Target ?? ""),
-            Means = (text, mount) => NormalizePath(text) == NormalizePath(mount.Target ?? ""),
+            Matches = (text, mount) => NormalizePath(text) == NormalizePath(mount.Target ?? ""),
             Get = spec => spec.Container().Mounts, Set = (spec, list) => spec.Container().Mounts = list,
         },
         new OrderedFlag<PortConfigDto>(
@@ -159,21 +159,21 @@ internal static class ListFlags
                 + "(mode=host publishes it only on nodes that run a task)")
         {
             Section = FlagSection.Networking,
-            Value = "port", Alias = "-p", Removed = "a port by its target, 80 or 80/udp",
-            Parse = PublishSyntax.Parse, Key = PortKey, Means = MatchesPort,
+            Value = "port", Alias = "-p", RemoveHelp = "a port by its target, 80 or 80/udp",
+            Parse = PublishSyntax.Parse, Key = PortKey, Matches = MatchesPort,
             Get = spec => spec.Endpoint().Ports, Set = (spec, list) => spec.Endpoint().Ports = list,
         },
         new OrderedFlag<UlimitDto>("ulimit", "Process limit (ulimit), name=soft:hard")
         {
             Section = FlagSection.Resources,
-            Value = "ulimit", Removed = "a ulimit by its name", Parse = text => [ResourceSyntax.ParseUlimit(text)],
+            Value = "ulimit", RemoveHelp = "a ulimit by its name", Parse = text => [ResourceSyntax.ParseUlimit(text)],
             Key = limit => limit.Name ?? "",
             Get = spec => spec.Container().Ulimits, Set = (spec, list) => spec.Container().Ulimits = list,
         },
         new OrderedFlag<GenericResourceDto>("generic-resource", "Generic resource to reserve, KIND=NUMBER")
         {
             Section = FlagSection.Resources,
-            Removed = "a generic resource by its kind", Parse = text => [ResourceSyntax.ParseGeneric(text)],
+            RemoveHelp = "a generic resource by its kind", Parse = text => [ResourceSyntax.ParseGeneric(text)],
             Key = ResourceSyntax.KindOf,
             Get = spec => spec.Reservations().GenericResources,
             Set = (spec, list) => spec.Reservations().GenericResources = list,
@@ -182,10 +182,10 @@ internal static class ListFlags
             "placement-pref", "Spread tasks over the values of a label, spread=node.labels.zone")
         {
             Section = FlagSection.Placement,
-            Value = "pref", Removed = "a placement preference, spread=KEY",
+            Value = "pref", RemoveHelp = "a placement preference, spread=KEY",
             Parse = text => [ResourceSyntax.ParsePreference(text)],
             Key = preference => NormalizeSpread(preference.Spread?.SpreadDescriptor ?? ""),
-            Means = (text, preference) =>
+            Matches = (text, preference) =>
                 NormalizeSpread(text) == NormalizeSpread(preference.Spread?.SpreadDescriptor ?? ""),
             Get = spec => spec.Placement().Preferences, Set = (spec, list) => spec.Placement().Preferences = list,
         },
@@ -204,7 +204,7 @@ internal static class ListFlags
         "/" + string.Join('/', text.Split('/', StringSplitOptions.RemoveEmptyEntries));
 
     /// <param name="text">with or without <c>spread=</c></param>
-    private static string NormalizeSpread(string text) => NodeAttribute.MeaningOf(
+    private static string NormalizeSpread(string text) => NodeAttribute.CanonicalKey(
         (text.StartsWith("spread=", StringComparison.OrdinalIgnoreCase) ? text["spread=".Length..] : text).Trim());
 
     private static bool MatchesHost(string text, string line)

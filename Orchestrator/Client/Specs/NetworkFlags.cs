@@ -41,7 +41,7 @@ internal static class NetworkFlags
         {
             var id = await IdOfAsync(run, name, ct);
             if (networks.RemoveAll(network => network.Target == id) == 0)
-                ListFlag.WarnOfMissing(run, Remove, [name]);
+                ListFlag.WarnIfMissing(run, Remove, [name]);
         }
         foreach (var network in added)
         {

@@ -12,11 +12,11 @@ internal static class OptionListFlags
     {
         Section = OptionFlags.SectionOf(option),
         Value = option.Type.Name,
-        Removed = $"a value of {option.Flag}",
+        RemoveHelp = $"a value of {option.Flag}",
         Parse = text => [.. OptionTypes.SplitItems(option.Type.Normalize(text), option.Type.AllowsCommas)],
         Key = option.Type.ItemKey!,
         Split = text => OptionTypes.SplitItems(text, option.Type.AllowsCommas),
-        Means = (text, item) => option.Type.ItemKey!(text) == option.Type.ItemKey!(item),
+        Matches = (text, item) => option.Type.ItemKey!(text) == option.Type.ItemKey!(item),
         Get = spec => spec.Labels?.GetValueOrDefault(option.Label) is { } text
             ? OptionTypes.SplitItems(text, option.Type.AllowsCommas)
             : null,

@@ -49,8 +49,8 @@ internal static class PlacementFlags
     public static ServiceModeDto Mode(Invocation run)
     {
         var mode = run.Choice("--mode", ModeNames.All) ?? ModeNames.Replicated;
-        var counted = mode is ModeNames.Replicated or ModeNames.ReplicatedJob;
-        if (!counted && run.Has("--replicas"))
+        var hasReplicas = mode is ModeNames.Replicated or ModeNames.ReplicatedJob;
+        if (!hasReplicas && run.Has("--replicas"))
             throw CliException.Usage($"--replicas cannot be used with --mode {mode}, which runs one task per node");
         if (mode != ModeNames.ReplicatedJob && run.Has("--max-concurrent"))
             throw CliException.Usage("--max-concurrent requires --mode replicated-job");

@@ -42,7 +42,7 @@ internal static class PodFlags
         {
             var names = run.List($"{flag}-rm");
             var removed = spec.PodContainers().Where(item => item.Kind == kind && names.Contains(item.Name)).ToList();
-            ListFlag.WarnOfMissing(run, $"{flag}-rm", names.Except(removed.Select(item => item.Name!)));
+            ListFlag.WarnIfMissing(run, $"{flag}-rm", names.Except(removed.Select(item => item.Name!)));
             // The pod stays, even if it is empty: an update without one keeps the stored containers.
             if (removed.Count > 0)
                 spec.Task().Pod = new PodDto { Containers = [.. spec.PodContainers().Except(removed)] };

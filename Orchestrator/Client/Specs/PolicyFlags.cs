@@ -7,13 +7,13 @@ namespace Orchestrator.Client.Specs;
 /// <summary>--restart-*, --update-* and --rollback-*.</summary>
 internal static class PolicyFlags
 {
-    private const string OrderOfMoves = "\nDrains and rebalancing also follow this order. Without an update policy, "
+    private const string UpdateOrderNote = "\nDrains and rebalancing also follow this order. Without an update policy, "
         + "they start\nthe new task first, unless it is exclusive or has a writable mount.";
 
     public static IEnumerable<Option> Options() =>
     [
         .. RestartOptions().In(FlagSection.Restart),
-        .. Rollout("update", "update", "pause, continue, rollback", OrderOfMoves).In(FlagSection.Update),
+        .. Rollout("update", "update", "pause, continue, rollback", UpdateOrderNote).In(FlagSection.Update),
         .. Rollout("rollback", "roll back", "pause, continue", orderNote: "").In(FlagSection.Update),
     ];
 

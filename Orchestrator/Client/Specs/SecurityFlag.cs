@@ -10,10 +10,10 @@ internal sealed record SecurityFlag() : ListFlag(
     protected override void Add(Invocation run, string flag, ServiceSpecDto spec) => Edit(run, flag, spec,
         (options, text) => run.Read(flag, text, option => options.Add(option, path => ReadText(run, path))
             ? option
-            : throw new FormatException($"expected {SecurityOptions.Known}")));
+            : throw new FormatException($"expected {SecurityOptions.Syntax}")));
 
     protected override void Remove(Invocation run, string flag, ServiceSpecDto spec) => Edit(run, flag, spec,
-        (options, text) => WarnOfMissing(run, flag, options.Remove(text) ? [] : [text]));
+        (options, text) => WarnIfMissing(run, flag, options.Remove(text) ? [] : [text]));
 
     private static void Edit(Invocation run, string flag, ServiceSpecDto spec, Action<SecurityOptions, string> edit)
     {
@@ -32,7 +32,7 @@ internal sealed record SecurityFlag() : ListFlag(
     {
         try
         {
-            return SavedText.Decode(run.Context.ReadFile(path));
+            return TextFile.Decode(run.Context.ReadFile(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -7,14 +7,14 @@ namespace Orchestrator.Client.Stacks;
 public sealed record ComposeFile(string Path, string Name, string Folder);
 
 /// <summary>A source location. Lines start at 1; line 0 means the whole file.</summary>
-public readonly record struct ComposePlace(ComposeFile Source, int Line)
+public readonly record struct SourceLocation(ComposeFile Source, int Line)
 {
     public override string ToString() => Line == 0 ? Source.Name : $"{Source.Name}:{Line}";
 }
 
 /// <summary>An error or warning in a file, with a suggested fix.</summary>
 /// <param name="IsError">the problem blocks the deployment</param>
-public sealed record ComposeProblem(ComposePlace Place, string Text, bool IsError)
+public sealed record ComposeProblem(SourceLocation Location, string Text, bool IsError)
 {
     /// <summary>The key or field that <see cref="Text"/> starts with, before a colon; may be empty.</summary>
     public string Subject { get; init; } = "";
@@ -22,7 +22,7 @@ public sealed record ComposeProblem(ComposePlace Place, string Text, bool IsErro
     /// <summary>The text without its subject. Warnings with the same detail are shown as one.</summary>
     public string Detail => Subject.Length == 0 ? Text : Text[(Subject.Length + 2)..];
 
-    public override string ToString() => $"{Place}: {(IsError ? "" : "warning: ")}{Text}";
+    public override string ToString() => $"{Location}: {(IsError ? "" : "warning: ")}{Text}";
 }
 
 /// <summary>The files cannot be deployed. Contains all problems, including warnings.</summary>

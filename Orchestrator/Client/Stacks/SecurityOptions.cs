@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Stacks;
 /// <summary>Docker's syntax of <c>--security-opt</c> and <c>security_opt</c>.</summary>
 internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string appArmorProfile = "")
 {
-    public const string Known = "no-new-privileges, seccomp=default|unconfined|FILE, apparmor=default|unconfined|NAME, "
+    public const string Syntax = "no-new-privileges, seccomp=default|unconfined|FILE, apparmor=default|unconfined|NAME, "
         + "label=disable or label=user|role|type|level:VALUE";
 
     public const string AllCapabilities = "ALL";
@@ -64,7 +64,7 @@ internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string a
                 _privileges.SeLinuxContext = WithLabel(_privileges.SeLinuxContext ?? new(), value);
                 return true;
             case [NoNewPrivileges or "seccomp" or "apparmor" or "label", ..]:
-                throw new FormatException($"expected {Known}");
+                throw new FormatException($"expected {Syntax}");
             default:
                 return false;
         }

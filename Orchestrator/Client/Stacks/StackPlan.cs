@@ -48,7 +48,7 @@ public sealed record StackPlan
 
 /// <param name="Key">its name in the file</param>
 /// <param name="Spec">refers to secrets and configs by name; their IDs are known once they exist</param>
-public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlace Place)
+public sealed record PlannedService(string Key, ServiceSpecDto Spec, SourceLocation Location)
 {
     /// <summary>Null unless the image is to be built.</summary>
     public PlannedBuild? Build { get; init; }
@@ -69,17 +69,17 @@ public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments
 }
 
 /// <param name="Request">null for an external network, which must exist</param>
-public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, ComposePlace Place)
+public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, SourceLocation Location)
 {
     /// <summary>It belongs to no stack: it is created if it is missing, and otherwise used as it is.</summary>
-    public bool IsCommon { get; init; }
+    public bool IsShared { get; init; }
 }
 
-public sealed record PlannedServiceName(ServiceNameSpecDto Spec, ComposePlace Place);
+public sealed record PlannedServiceName(ServiceNameSpecDto Spec, SourceLocation Location);
 
 /// <param name="Origin">the Kubernetes object that declares the policy; empty in a Compose file</param>
-public sealed record PlannedBackup(BackupPolicyDto Policy, ComposePlace Place, string Origin = "");
+public sealed record PlannedBackup(BackupPolicyDto Policy, SourceLocation Location, string Origin = "");
 
 /// <summary>A secret or a config.</summary>
 /// <param name="Request">null for an external object, which must exist</param>
-public sealed record PlannedFile(string Name, TaskFileSpecDto? Request, ComposePlace Place);
+public sealed record PlannedFile(string Name, TaskFileSpecDto? Request, SourceLocation Location);

@@ -15,23 +15,23 @@ public static class StackPlanner
     public static StackPlan Plan(ComposeInput input)
     {
         var problems = new ProblemList();
-        var files = StackFiles.Of(input, problems, variablesStay: false);
-        var plan = Plan(new Section(files.Read(), "", problems), input, files.Reading);
+        var files = StackFiles.Of(input, problems, noInterpolate: false);
+        var plan = Plan(new Section(files.Read(), "", problems), input, files.Project);
         return problems.HasErrors ? throw new ComposeException(problems.All) : plan with { Warnings = problems.All };
     }
 
     /// <summary>Merges the files into one equivalent file, with include and extends resolved.</summary>
     /// <exception cref="ComposeException">as <see cref="Plan(ComposeInput)"/></exception>
-    public static string Merge(ComposeInput input, bool variablesStay)
+    public static string Merge(ComposeInput input, bool noInterpolate)
     {
         var problems = new ProblemList();
-        var files = StackFiles.Of(input, problems, variablesStay);
+        var files = StackFiles.Of(input, problems, noInterpolate);
         var merged = files.Read();
         // Users save the output in the working directory or beside the first file. Paths can stay relative only if
         // both are the same folder.
         var folder = files.Files[0].Folder == input.Folder ? input.Folder : "";
         return problems.HasErrors ? throw new ComposeException(problems.All)
-            : YamlWriter.Write(new FullPaths(folder).Write(merged), dollarsAreText: !variablesStay);
+            : YamlWriter.Write(new FullPaths(folder).Rewrite(merged), escapeDollars: !noInterpolate);
     }
 
     /// <returns>the files in <c>COMPOSE_FILE</c>, from the environment or the working directory's .env</returns>
@@ -39,28 +39,28 @@ public static class StackPlanner
     {
         // The problems of .env are reported when the project is read.
         var inFolder = input with { Files = ["compose.yaml"] };
-        var variables = StackFiles.Of(inFolder, new ProblemList(), variablesStay: false).Reading.Variables;
+        var variables = StackFiles.Of(inFolder, new ProblemList(), noInterpolate: false).Project.Variables;
         var separator = variables.Find("COMPOSE_PATH_SEPARATOR") is { Length: > 0 } text ? text : ":";
         return (variables.Find(FileVariable) ?? "").Split(separator, StringSplitOptions.RemoveEmptyEntries);
     }
 
-    private static StackPlan Plan(Section root, ComposeInput input, StackSources reading)
+    private static StackPlan Plan(Section root, ComposeInput input, ProjectSources project)
     {
         root.Text("version");
         root.Text("name");
         root.Ignore("models", "run the model as a service instead");
-        var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
+        var profiles = (project.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
         var services = new ServiceSelection(root, [.. input.Profiles, .. profiles]);
         if (!input.Profiles.IsEmpty && !input.Profiles.Contains("*") && profiles.Except([.. input.Profiles, ""]).Any())
-            root.Problems.Warning(root.Place, $"the profiles of {ProfilesVariable} are enabled too, although Docker "
+            root.Problems.Warning(root.Location, $"the profiles of {ProfilesVariable} are enabled too, although Docker "
                 + "Compose would ignore them beside --profile");
-        var stack = new Stack(root, input.Name, reading, services)
+        var stack = new Stack(root, input.Name, project, services)
         {
             Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed,
         };
         root.Close();
         ImmutableArray<PlannedService> planned =
-            [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];
+            [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Enabled[key], stack))];
         SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);
         var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
         return new StackPlan
@@ -72,9 +72,9 @@ public static class StackPlanner
             Networks = stack.Networks.Used,
             // Must precede Secrets, because a backup policy may be a secret's only user.
             Backups = stack.Volumes.PlanBackups(stack, input.Name),
-            Secrets = stack.Secrets.Wanted,
-            Configs = stack.Configs.Wanted,
-            DisabledServices = [.. services.Disabled.Keys.Select(stack.Marks.HostNameOf)],
+            Secrets = stack.Secrets.Planned,
+            Configs = stack.Configs.Planned,
+            DisabledServices = [.. services.Disabled.Keys.Select(stack.Naming.HostNameOf)],
             LocalFolders = [.. stack.LocalFolders],
             BuildableImages = [.. stack.BuildableImages],
             ExplicitlyWritable = [.. stack.ExplicitlyWritable],
@@ -91,28 +91,28 @@ public static class StackPlanner
         $"./{Path.GetRelativePath(folder, path).TrimEnd('/')}";
 
     /// <summary>The selected files, before they are read.</summary>
-    private sealed record StackFiles(ImmutableArray<ComposeFile> Files, StackSources Reading, ProblemList Problems)
+    private sealed record StackFiles(ImmutableArray<ComposeFile> Files, ProjectSources Project, ProblemList Problems)
     {
-        public static StackFiles Of(ComposeInput input, ProblemList problems, bool variablesStay)
+        public static StackFiles Of(ComposeInput input, ProblemList problems, bool noInterpolate)
         {
             var sources = new SourceFiles(input, problems);
             var paths = input.Files.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
             var folder = paths.IsEmpty ? input.Folder : Path.GetDirectoryName(paths[0]) ?? "/";
-            var given = new ComposePlace(sources.Describe(folder, folder), 0);
+            var location = new SourceLocation(sources.Describe(folder, folder), 0);
             if (paths.IsEmpty)
-                throw problems.Fatal(given, "no Compose file is specified");
-            var variables = ReadVariables(input, sources, given, problems, variablesStay);
+                throw problems.Fatal(location, "no Compose file is specified");
+            var variables = ReadVariables(input, sources, location, problems, noInterpolate);
             return new StackFiles(
-                [.. paths.Select(path => sources.Describe(path, folder))], new StackSources(sources, variables),
+                [.. paths.Select(path => sources.Describe(path, folder))], new ProjectSources(sources, variables),
                 problems);
         }
 
-        public YamlMap Read() => ProjectReader.Read(Files, Reading.Sources, Problems, Reading.Variables);
+        public YamlMap Read() => ProjectReader.Read(Files, Project.Sources, Problems, Project.Variables);
 
         /// <summary>Layers the variables: the environment, the project name, then the env files or .env.</summary>
         /// <param name="project">the location of the project folder</param>
         private static ProjectVariables ReadVariables(
-            ComposeInput input, SourceFiles sources, ComposePlace project, ProblemList problems, bool variablesStay)
+            ComposeInput input, SourceFiles sources, SourceLocation project, ProblemList problems, bool noInterpolate)
         {
             var builtIn = new Dictionary<string, string?> { [NameVariable] = input.Name is "" ? null : input.Name };
             var listed = input.EnvironmentFiles.IsEmpty
@@ -121,12 +121,12 @@ public static class StackPlanner
             var envFiles = listed.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
             var readsDefault = envFiles.IsEmpty
                 && input.Variable("COMPOSE_DISABLE_ENV_FILE") is not ("1" or "t" or "T" or "true" or "True" or "TRUE");
-            var variables = new ProjectVariables(input.Variable, builtIn) { AreLiteral = variablesStay }
-                .Within(envFiles, project, sources, problems, areNeeded: true);
+            var variables = new ProjectVariables(input.Variable, builtIn) { AreLiteral = noInterpolate }
+                .WithFiles(envFiles, project, sources, problems, areRequired: true);
             var projectFolder = project.Source.Folder;
             string[] folders = input.IsSelectedByVariable ? [input.Folder, projectFolder] : [projectFolder];
             foreach (var folder in readsDefault ? folders.Distinct() : [])
-                variables = variables.Within(
+                variables = variables.WithFiles(
                     [Path.Join(folder, ProjectVariables.DefaultFile)], project, sources, problems);
             return variables;
         }

@@ -33,18 +33,18 @@ internal static class WarningReport
         .OrderBy(group => group.Key.Consequence)
         .SelectMany(group => Lines([.. group], maxListed: group.Key.Consequence == Consequence.Harmless ? 3 : 10));
 
-    private static string[] Lines(ComposeProblem[] same, int maxListed)
+    private static string[] Lines(ComposeProblem[] duplicates, int maxListed)
     {
-        var first = same[0];
-        if (same.Length == 1)
+        var first = duplicates[0];
+        if (duplicates.Length == 1)
             return [first.ToString()];
-        var count = same.Length == 2 ? "(and in 1 other place)" : $"(and in {same.Length - 1} other places)";
+        var count = duplicates.Length == 2 ? "(and in 1 other place)" : $"(and in {duplicates.Length - 1} other places)";
         var text = first.Subject.Length == 0 ? $"{first.Text} {count}" : $"{first.Subject} {count}: {first.Detail}";
-        var others = same.Skip(1).Select(w => w.Subject.Length == 0 ? $"{w.Place}" : w.Subject).Distinct()
+        var others = duplicates.Skip(1).Select(w => w.Subject.Length == 0 ? $"{w.Location}" : w.Subject).Distinct()
             .ToList();
         return
         [
-            $"{first.Place}: warning: {text}",
+            $"{first.Location}: warning: {text}",
             $"  also in {string.Join(", ", others.Take(maxListed))}{(others.Count > maxListed ? ", …" : "")}",
         ];
     }

@@ -38,7 +38,7 @@ public sealed class EnvironmentSyntax(Func<string, string?> variable, Func<strin
     {
         try
         {
-            return SavedText.Decode(readFile(path));
+            return TextFile.Decode(readFile(path));
         }
         catch (FormatException e)
         {

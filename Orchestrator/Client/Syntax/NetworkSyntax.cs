@@ -54,12 +54,12 @@ public static class NetworkSyntax
         foreach (var range in ranges)
         {
             var pool = PoolOf("--ip-range", range, range.Split('/')[0], pools);
-            pool.IpRange = pool.IpRange is null ? range : throw Twice("--ip-range", range, pool);
+            pool.IpRange = pool.IpRange is null ? range : throw Duplicate("--ip-range", range, pool);
         }
         foreach (var gateway in gateways)
         {
             var pool = PoolOf("--gateway", gateway, gateway, pools);
-            pool.Gateway = pool.Gateway is null ? gateway : throw Twice("--gateway", gateway, pool);
+            pool.Gateway = pool.Gateway is null ? gateway : throw Duplicate("--gateway", gateway, pool);
         }
         foreach (var text in reserved)
         {
@@ -81,6 +81,6 @@ public static class NetworkSyntax
                 + (pools.Count == 0 ? "requires a --subnet that contains it" : "no --subnet contains this address"));
     }
 
-    private static FormatException Twice(string flag, string text, IpamPoolDto pool) =>
+    private static FormatException Duplicate(string flag, string text, IpamPoolDto pool) =>
         new($"{flag} {text}: {flag} was already given for the subnet {pool.Subnet}");
 }

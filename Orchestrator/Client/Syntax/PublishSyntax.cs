@@ -66,8 +66,8 @@ public static class PublishSyntax
                 + "mesh: write it like published=8080,target=80,mode=host,host_ip=192.168.1.10");
         var target = ParseRange(parts[^1]);
         PortRange? published = parts.Length == 1 ? null : ParseRange(parts[0]);
-        if (published is { } outside && target.Count > 1 && outside.Count != target.Count)
-            throw new FormatException($"{outside.Count} published ports do not match {target.Count} target ports");
+        if (published is { } external && target.Count > 1 && external.Count != target.Count)
+            throw new FormatException($"{external.Count} published ports do not match {target.Count} target ports");
         return Enumerable.Range(0, published?.Count ?? target.Count)
             .Select(i => new PortConfigDto
             {

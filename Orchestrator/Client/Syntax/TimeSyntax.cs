@@ -17,8 +17,8 @@ public static class TimeSyntax
             && decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _))
             return text;
         if (DateTimeOffset.TryParseExact(
-            text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out var moment))
-            return Format(moment);
+            text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out var time))
+            return Format(time);
         return Format(now - TimeSpan.FromTicks(ParseAge(text) / TimeSpan.NanosecondsPerTick));
     }
 
@@ -37,9 +37,9 @@ public static class TimeSyntax
         }
     }
 
-    private static string Format(DateTimeOffset moment)
+    private static string Format(DateTimeOffset time)
     {
-        var nanoseconds = moment.UtcTicks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick;
-        return string.Create(CultureInfo.InvariantCulture, $"{moment.ToUnixTimeSeconds()}.{nanoseconds:D9}");
+        var nanoseconds = time.UtcTicks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick;
+        return string.Create(CultureInfo.InvariantCulture, $"{time.ToUnixTimeSeconds()}.{nanoseconds:D9}");
     }
 }

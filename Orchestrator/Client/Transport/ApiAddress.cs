@@ -38,7 +38,7 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
     internal static bool RequiresTls(string text) => text.StartsWith(Tls, StringComparison.Ordinal);
 
     /// <summary>The daemon of a host to which the caller already has a connection.</summary>
-    internal static ApiAddress Through(SshAddress host, HttpMessageHandler transport) =>
+    internal static ApiAddress OverSsh(SshAddress host, HttpMessageHandler transport) =>
         new(null, "swarmnet.localhost") { Ssh = host, Transport = transport };
 
     /// <exception cref="FormatException">not an address</exception>

@@ -42,9 +42,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         if (registryAuth is not null)
             request.Headers.Add(RegistryHeader, registryAuth);
         // Loading the HTTP client and the JSON metadata dominates a short command, so both load in parallel.
-        var answer = SendAsync(request, ct);
+        var response = SendAsync(request, ct);
         var type = contract();
-        return Read(await answer, type);
+        return Read(await response, type);
     }
 
     /// <returns>the body, and the value of one header if the response has it</returns>
@@ -154,7 +154,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         if (body?.RegistryAuth is { } auth)
             request.Headers.Add(RegistryHeader, auth);
-        request.Headers.TryAddWithoutValidation("User-Agent", UserAgents.Own);
+        request.Headers.TryAddWithoutValidation("User-Agent", UserAgents.Swarmnet);
         return request;
     }
 
@@ -192,19 +192,19 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         {
             return await work(deadline);
         }
-        catch (Exception e) when (Explain(e, caller) is { } translated)
+        catch (Exception e) when (Translate(e, caller) is { } translated)
         {
             throw translated;
         }
     }
 
     /// <returns>null if the exception is not a transport error</returns>
-    private CliException? Explain(Exception error, CancellationToken caller) => error switch
+    private CliException? Translate(Exception error, CancellationToken caller) => error switch
     {
         OperationCanceledException { InnerException: TimeoutException } => ApiConnection.NotAccepting(address),
-        OperationCanceledException when !caller.IsCancellationRequested => ApiConnection.Explain(
+        OperationCanceledException when !caller.IsCancellationRequested => ApiConnection.Translate(
             address, new TimeoutException($"the daemon did not respond within {Timeout.TotalSeconds:0} seconds")),
-        HttpRequestException or IOException => ApiConnection.Explain(address, error),
+        HttpRequestException or IOException => ApiConnection.Translate(address, error),
         _ => null,
     };
 

@@ -30,11 +30,11 @@ internal static class ApiConnection
         }
         catch (SocketException e)
         {
-            throw Explain(address, e);
+            throw Translate(address, e);
         }
     }
 
-    public static HttpMessageHandler Through(Func<Stream> connect)
+    public static HttpMessageHandler OverStream(Func<Stream> connect)
     {
         var handler = NewHandler();
         handler.ConnectCallback = (_, _) => new(connect());
@@ -157,7 +157,7 @@ internal static class ApiConnection
         }
     }
 
-    public static CliException Explain(ApiAddress address, Exception error)
+    public static CliException Translate(ApiAddress address, Exception error)
     {
         if (address.Transport is not null && error is not TimeoutException)
             return CliException.Transient(

@@ -8,7 +8,7 @@ internal sealed class Deadline : IDisposable
 
     public Deadline(TimeSpan time, TimeProvider clock, CancellationToken caller)
     {
-        _timer = new CancellationTokenSource(LongWait.Capped(time), clock);
+        _timer = new CancellationTokenSource(LongDelay.Capped(time), clock);
         _linked = CancellationTokenSource.CreateLinkedTokenSource(_timer.Token, caller);
     }
 

@@ -19,7 +19,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
     /// <summary>A read that takes this long triggers a health probe, which has the same timeout.</summary>
     private static readonly TimeSpan SlowRead = TimeSpan.FromSeconds(2);
 
-    private readonly ManagerChoice _managers = new(target, clock);
+    private readonly ManagerSelector _managers = new(target, clock);
 
     public TlsTarget Target => target;
 
@@ -47,10 +47,10 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
             try
             {
                 var isWatched = isRead && !isLast;
-                response = await (isWatched ? WatchAsync(request, host, token, ct) : FetchAsync(request, ct));
+                response = await (isWatched ? FetchWithWatchdogAsync(request, host, token, ct) : FetchAsync(request, ct));
                 failure = await ManagerFailure.OfAsync(host, response, ct);
             }
-            catch (Exception e) when (ManagerFailure.IsOfTransport(e) && !ct.IsCancellationRequested)
+            catch (Exception e) when (ManagerFailure.IsTransportError(e) && !ct.IsCancellationRequested)
             {
                 failure = ManagerFailure.Of(host, e);
             }
@@ -96,7 +96,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
     }
 
     /// <summary>Sends a read, and cancels it if the manager fails a health probe (frozen or unreachable).</summary>
-    private async Task<HttpResponseMessage> WatchAsync(
+    private async Task<HttpResponseMessage> FetchWithWatchdogAsync(
         HttpRequestMessage request, string host, string? token, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -138,7 +138,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
             using var response = await FetchAsync(request, deadline.Token);
             return await ManagerFailure.OfAsync(host, response, deadline.Token);
         }
-        catch (Exception e) when (ManagerFailure.IsOfTransport(e))
+        catch (Exception e) when (ManagerFailure.IsTransportError(e))
         {
             return ManagerFailure.Of(host, e);
         }

@@ -13,7 +13,7 @@ internal sealed record ManagerFailure(string Host, string Reason)
 
     public bool IsUntrusted { get; init; }
 
-    public static bool IsOfTransport(Exception error) => error is IOException or OperationCanceledException
+    public static bool IsTransportError(Exception error) => error is IOException or OperationCanceledException
         or HttpRequestException { HttpRequestError: not HttpRequestError.ConfigurationLimitExceeded };
 
     public static ManagerFailure Of(string host, Exception error) =>

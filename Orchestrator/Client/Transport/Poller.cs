@@ -59,7 +59,7 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
             }
             if (clock.GetElapsedTime(_start) >= Limit)
                 return false;
-            await Task.Delay(outageStart is null ? intervals.Delay(polls, chance: 0) : OutageInterval, clock, ct);
+            await Task.Delay(outageStart is null ? intervals.Delay(polls, random: 0) : OutageInterval, clock, ct);
             if (outageStart is null)
                 ObservedTime += clock.GetElapsedTime(pollStart);
         }

@@ -34,16 +34,16 @@ internal sealed class SshLogins
 
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<string, Login> _logins = new(StringComparer.Ordinal);
     private string? _folder;
 
-    public static SshLogins OfProcess { get; } = new();
+    public static SshLogins Shared { get; } = new();
 
     /// <param name="arguments">with <c>--</c> before the host</param>
     public Stream Start(IReadOnlyList<string> arguments)
     {
-        lock (_gate)
+        lock (_lock)
         {
             var key = SshAddress.AccountOf(arguments);
             var login = _logins.GetValueOrDefault(key) ?? new Login(NextSocket(), First: null);

@@ -151,8 +151,8 @@ internal sealed class SshStream : Stream
         try
         {
             // Also waits for the end of standard error, which a ControlPersist process may hold open.
-            using var limit = new CancellationTokenSource(ExitTimeout);
-            await Task.WhenAll(_process.WaitForExitAsync(limit.Token), _readingErrors.WaitAsync(limit.Token))
+            using var timeout = new CancellationTokenSource(ExitTimeout);
+            await Task.WhenAll(_process.WaitForExitAsync(timeout.Token), _readingErrors.WaitAsync(timeout.Token))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             code = _process.HasExited ? _process.ExitCode : 0;
         }

@@ -27,13 +27,13 @@ public static class ServiceNameRules
     };
 
     /// <summary>Whether the specs are equivalent. Both must refer to their network by name.</summary>
-    public static bool AreSame(ServiceNameSpecDto one, ServiceNameSpecDto other)
+    public static bool AreSame(ServiceNameSpecDto first, ServiceNameSpecDto other)
     {
-        (one, other) = (WithDefaults(one), WithDefaults(other));
-        return one with { Labels = other.Labels, Services = other.Services, Ports = other.Ports } == other
-            && one.Services!.SequenceEqual(other.Services!) && one.Ports!.SequenceEqual(other.Ports!)
-            && one.Labels!.Count == other.Labels!.Count
-            && one.Labels.All(label => other.Labels.GetValueOrDefault(label.Key) == label.Value);
+        (first, other) = (WithDefaults(first), WithDefaults(other));
+        return first with { Labels = other.Labels, Services = other.Services, Ports = other.Ports } == other
+            && first.Services!.SequenceEqual(other.Services!) && first.Ports!.SequenceEqual(other.Ports!)
+            && first.Labels!.Count == other.Labels!.Count
+            && first.Labels.All(label => other.Labels.GetValueOrDefault(label.Key) == label.Value);
     }
 
     /// <returns>the first error, starting with its field; null if the spec is valid</returns>
@@ -60,7 +60,7 @@ public static class ServiceNameRules
             $"Ports: at most {MaxPortsBySource} are allowed with balancing by source",
         { Headless: true, BySource: true } => "BySource: a headless name has no load balancing",
         _ => spec.Services!.Select(EntryProblem).FirstOrDefault(problem => problem is not null)
-            ?? (Repeated(spec.Services!) is { } twice ? $"Services: {twice} is listed twice" : null),
+            ?? (FindDuplicate(spec.Services!) is { } duplicate ? $"Services: {duplicate} is listed twice" : null),
     };
 
     private static string? EntryProblem(string entry)
@@ -96,13 +96,13 @@ public static class ServiceNameRules
             if (port.Name is { } name && (!IsLabel(name) || name.Length == MaxLabelLength))
                 return $"Ports: the name '{Printable(name)}' is not valid: use at most 62 letters, digits, - and _";
         }
-        var duplicate = Repeated(ports.Select(port => $"{port.Port}/{port.Protocol}"))
-            ?? Repeated(ports.Where(port => port.Name is not null).Select(port => $"{port.Name}/{port.Protocol}"));
+        var duplicate = FindDuplicate(ports.Select(port => $"{port.Port}/{port.Protocol}"))
+            ?? FindDuplicate(ports.Where(port => port.Name is not null).Select(port => $"{port.Name}/{port.Protocol}"));
         return duplicate is null ? null : $"Ports: {duplicate} is listed twice";
     }
 
-    private static string? Repeated(IEnumerable<string> texts) =>
-        texts.GroupBy(text => text, StringComparer.OrdinalIgnoreCase).FirstOrDefault(same => same.Count() > 1)?.Key;
+    private static string? FindDuplicate(IEnumerable<string> texts) =>
+        texts.GroupBy(text => text, StringComparer.OrdinalIgnoreCase).FirstOrDefault(group => group.Count() > 1)?.Key;
 
     private static string? LabelProblem(string field, string text) => IsLabel(text) ? null
         : $"{field}: '{Printable(text)}' is not a valid name: use at most {MaxLabelLength} letters, digits, - and _, "

@@ -9,13 +9,13 @@ namespace Orchestrator.Control.Access;
 /// <summary>A permission for host access that a setting of a spec requires.</summary>
 /// <param name="Kind">one of <see cref="PermissionCatalog.HostKinds"/></param>
 /// <param name="Setting">a noun phrase for the denial; it contains no option values, which may be passwords</param>
-internal sealed record HostNeed(string Kind, string Setting)
+public sealed record HostNeed(string Kind, string Setting)
 {
     public Permission Permission => new(Verb.Use, Kind);
 }
 
 /// <summary>Maps a spec to the host permissions that it needs. Pure. Unknown drivers and options need one.</summary>
-internal static class HostNeeds
+public static class HostNeeds
 {
     public const string Mount = "host-mount";
     public const string Namespace = "host-namespace";
@@ -44,7 +44,7 @@ internal static class HostNeeds
 
     /// <summary>Docker's plain API, and swarmnet's listeners with their default or documented ports.</summary>
     private static readonly uint[] DaemonPorts =
-        [2375, Defaults.ApiPort, Defaults.ClusterPort, Defaults.PagePort, 9323, 9324];
+        [2375, Defaults.ApiPort, Defaults.ClusterPort, Defaults.WebUiPort, 9323, 9324];
 
     /// <param name="apiPort">of this manager's TLS listener, if it has one</param>
     public static IEnumerable<HostNeed> Of(ServiceSpec spec, StateSnapshot state, int? apiPort) =>
@@ -148,14 +148,14 @@ internal static class HostNeeds
     /// <summary>A node that joins later may offer an unknown kind as devices.</summary>
     private static IEnumerable<HostNeed> OfReservations(NodeResources? reserved, StateSnapshot state)
     {
-        foreach (var wanted in (reserved?.Generic ?? []).Where(resource => resource.Count != 0))
+        foreach (var requested in (reserved?.Generic ?? []).Where(resource => resource.Count != 0))
         {
             var offers = state.Nodes.Values.SelectMany(node => node.Description.Resources.Generic)
-                .Where(offered => offered.Kind == wanted.Kind).ToList();
+                .Where(offered => offered.Kind == requested.Kind).ToList();
             if (offers.Count == 0)
-                yield return new(Device, $"the generic resource {wanted.Kind}, which no node offers yet");
-            else if (offers.Exists(offered => DevicePath.Is(offered.Unit)))
-                yield return new(Device, $"the devices of the generic resource {wanted.Kind}");
+                yield return new(Device, $"the generic resource {requested.Kind}, which no node offers yet");
+            else if (offers.Exists(offered => DevicePath.IsValid(offered.Unit)))
+                yield return new(Device, $"the devices of the generic resource {requested.Kind}");
         }
     }
 

@@ -5,7 +5,7 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Access;
 
 /// <summary>Finds the specs, nodes and other services that control of a service gives access to. Pure.</summary>
-internal static class ServiceReach
+public static class ServiceReach
 {
     /// <summary>The specs in use, and those of tasks that are still stopping.</summary>
     public static IEnumerable<ServiceSpec> SpecsInUse(StateSnapshot state, Service service) =>
@@ -72,8 +72,8 @@ internal static class ServiceReach
     {
         List<Service> found = [first];
         HashSet<ServiceId> seen = [first.Id];
-        for (var at = 0; at < found.Count; at++)
-            found.AddRange(next(found[at]).Where(service => seen.Add(service.Id)));
+        for (var i = 0; i < found.Count; i++)
+            found.AddRange(next(found[i]).Where(service => seen.Add(service.Id)));
         return found;
     }
 

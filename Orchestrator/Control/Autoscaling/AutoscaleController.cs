@@ -91,7 +91,7 @@ public sealed class AutoscaleController : IController
         var decision = tracked.Scaler.Decide(new(now, current, readings)
         {
             Floor = policy.Predicts ? Floor(context, service) : 0,
-            IsUpdating = service.UpdateStatus is { IsUnderWay: true },
+            IsUpdating = service.UpdateStatus is { IsInProgress: true },
             Zero = policy.Min > 0 ? ZeroDemand.None : tracked.Idle.Next(state, service, context.Usage, now),
         });
         if (decision.To > 0 && decision.To < current && HasJustScaledDown(context, service))
@@ -116,7 +116,7 @@ public sealed class AutoscaleController : IController
             _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ObstacleSince = now };
             // Another leader's clock may have been ahead.
             foreach (var decision in (record?.Decisions ?? []).Where(decision => decision.At <= now))
-                tracked.Scaler.Remember(decision);
+                tracked.Scaler.Replay(decision);
         }
         tracked.At = now;
         return tracked;
@@ -142,7 +142,7 @@ public sealed class AutoscaleController : IController
             Namespace = service.Namespace,
             Replicas = decision.To,
             StartTime = TaskStartTime.Of(state, service.Id),
-            Port = decision is { From: > 0, To: 0 } ? TargetPorts.ToRemember(state, service) : old?.Port,
+            Port = decision is { From: > 0, To: 0 } ? TargetPorts.PortToCache(state, service) : old?.Port,
             Decisions = [.. earlier.Append(decision).TakeLast(AutoscaleRecord.KeptDecisions)],
         };
         List<Change> changes = [Change.Require(service), old is null ? Change.Create(record) : Change.Update(record)];

@@ -48,7 +48,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private DateTimeOffset? _missingSince = DateTimeOffset.MinValue;
 
     /// <summary>Counts a change from before this instance existed against the rates. Call it oldest first.</summary>
-    public void Remember(ScalingDecision decision) => _rates.Add(decision.At, decision.To - decision.From);
+    public void Replay(ScalingDecision decision) => _rates.Add(decision.At, decision.To - decision.From);
 
     /// <summary>
     /// Time must not run backwards. The result need not be applied: a change counts once the next input shows it.
@@ -89,7 +89,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private ScalingDecision FromMetrics(ScalingInput input)
     {
         var (now, current) = (input.Now, input.Current);
-        ImmutableArray<MetricVerdict> metrics = [.. input.Readings.Select(reading => reading.Judge(policy, current))];
+        ImmutableArray<MetricVerdict> metrics = [.. input.Readings.Select(reading => reading.Evaluate(policy, current))];
         var measured = metrics.Select(metric => metric.Replicas).DefaultIfEmpty().Max();
         var lacksData = metrics.Any(metric => metric.Problem.Length > 0);
         var decision = new ScalingDecision

@@ -13,10 +13,10 @@ namespace Orchestrator.Control.Autoscaling;
 public sealed class IdleTimer
 {
     /// <summary>A longer time between two calls may hide requests, or is a step of the clock.</summary>
-    public static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan MaxGap = TimeSpan.FromSeconds(15);
 
     /// <summary>An activation request that is not repeated expires, as when the quota has refused a task.</summary>
-    public static readonly TimeSpan RequestLife = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan RequestTtl = TimeSpan.FromSeconds(3);
 
     /// <summary>Keyed by the immutable map of nodes, so that many idle services need one pass over it.</summary>
     private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> OlderProxies = [];
@@ -33,12 +33,12 @@ public sealed class IdleTimer
     /// <summary>While the service has replicas, call it at least once for each period of the usage reports.</summary>
     public ZeroDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
     {
-        var isContinuous = now >= _checkedAt && now - _checkedAt <= LongestGap && service.Revision == _revision;
+        var isContinuous = now >= _checkedAt && now - _checkedAt <= MaxGap && service.Revision == _revision;
         if (_isRequested)
             _requestedAt = now;
         (_isRequested, _checkedAt, _revision) = (false, now, service.Revision);
-        var isWanted = _requestedAt is { } at && now >= at && now - at < RequestLife;
-        if (isWanted || state.AwaitsVerification(service) || !ActivationOptions.ScalesToZero(service.Spec))
+        var isActivated = _requestedAt is { } at && now >= at && now - at < RequestTtl;
+        if (isActivated || state.AwaitsVerification(service) || !ActivationOptions.ScalesToZero(service.Spec))
         {
             _idleSince = null;
             return ZeroDemand.Wanted;
@@ -62,7 +62,7 @@ public sealed class IdleTimer
     /// <summary>A service that fails to start is not idle: at zero, it would look healthy.</summary>
     private static bool IsQuiet(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now) =>
         usage.RequestsOf(service.Id) is { IsComplete: true, InFlight: 0, PerSecond: 0 }
-        && (now - usage.At).Duration() <= LongestGap + usage.Period
-        && service.UpdateStatus is not ({ IsUnderWay: true } or { IsPaused: true })
-        && state.TasksOf(service.Id).Values.Any(task => task is { Desired: TaskState.Running, Status.Serves: true });
+        && (now - usage.At).Duration() <= MaxGap + usage.Period
+        && service.UpdateStatus is not ({ IsInProgress: true } or { IsPaused: true })
+        && state.TasksOf(service.Id).Values.Any(task => task is { Desired: TaskState.Running, Status.IsServing: true });
 }

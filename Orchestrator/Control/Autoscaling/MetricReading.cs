@@ -24,7 +24,7 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
 
     /// <summary>The replicas that would bring the metric to its target, by Kubernetes' rules.</summary>
     /// <param name="current">at least 1</param>
-    public MetricVerdict Judge(AutoscalePolicy policy, int current)
+    public MetricVerdict Evaluate(AutoscalePolicy policy, int current)
     {
         var isPerTask = Target.Metric is AutoscaleMetric.Cpu or AutoscaleMetric.Memory;
         var verdict = new MetricVerdict
@@ -42,7 +42,7 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
             return verdict with { Value = value };
         var replicas = isPerTask
             ? WithAbsentTasks(policy, ratio, current, verdict.Unready)
-            : Toward(ratio, count, current);
+            : DesiredReplicas(ratio, count, current);
         return verdict with { Value = value, Replicas = replicas };
     }
 
@@ -57,11 +57,11 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
         var count = Measured + Missing + (ratio > 1 ? unready : 0);
         var assumed = ratio > 1 ? 0 : Missing * Math.Max(Target.Value, Target.IsPercent ? 100 : 0);
         var damped = (Total + assumed) / count / Target.Value;
-        return IsTolerated(damped, policy) || (damped > 1) != (ratio > 1) ? current : Toward(damped, count, current);
+        return IsTolerated(damped, policy) || (damped > 1) != (ratio > 1) ? current : DesiredReplicas(damped, count, current);
     }
 
     /// <summary>A metric above its target never lowers the count, and one below it never raises it.</summary>
-    private static int Toward(double ratio, int count, int current)
+    private static int DesiredReplicas(double ratio, int count, int current)
     {
         var replicas = int.CreateSaturating(Math.Ceiling(ratio * count - Epsilon));
         return ratio > 1 ? Math.Max(replicas, current) : Math.Min(replicas, current);

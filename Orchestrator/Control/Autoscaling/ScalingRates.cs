@@ -17,15 +17,15 @@ internal sealed class ScalingRates(AutoscalePolicy policy)
     }
 
     /// <returns>the count between the current and the desired one that the rates allow now</returns>
-    public int Limit(DateTimeOffset now, int current, int wanted)
+    public int Limit(DateTimeOffset now, int current, int desired)
     {
-        if (wanted == current)
+        if (desired == current)
             return current;
-        var sign = Math.Sign(wanted - current);
+        var sign = Math.Sign(desired - current);
         var rules = sign > 0 ? policy.Up : policy.Down;
         var steps = rules.Rates.Select(Step);
         var maxStep = rules.Select == RateSelection.Min ? steps.Min() : steps.Max();
-        return current + sign * (int)Math.Clamp(maxStep, 0, Math.Abs(wanted - current));
+        return current + sign * (int)Math.Clamp(maxStep, 0, Math.Abs(desired - current));
 
         long Step(ScalingRate rate)
         {

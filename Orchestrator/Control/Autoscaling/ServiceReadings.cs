@@ -26,7 +26,7 @@ public static class ServiceReadings
         var slots = state.TasksOf(service.Id).Values
             .Where(task => task is { Desired: TaskState.Running, Status.State: TaskState.Running })
             .ToLookup(task => task.Slot);
-        var ready = slots.Count(slot => slot.Any(task => task.Status.Serves));
+        var ready = slots.Count(slot => slot.Any(task => task.Status.IsServing));
         // Tasks that crash use little, although the load may be the cause.
         var isCrashing = state.TasksOf(service.Id).Values.Any(task =>
             task is { Desired: <= TaskState.Running, Status.State: < TaskState.Running, Restart.Failures: > 0 });
@@ -83,7 +83,7 @@ public static class ServiceReadings
     {
         if (task.RunningSince is not { } since || now - since >= Initialization)
             return false;
-        return !task.Status.Serves
+        return !task.Status.IsServing
             || (sample is not null && usage.Nodes[task.NodeId!.Value].At - sample.Value.Window < since);
     }
 

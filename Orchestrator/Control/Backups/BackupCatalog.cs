@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Backups;
 /// Queries the backup policies, their volumes and their runs (backups and restores). A copy is a volume's data on one
 /// node. A slot template names the volumes of all replicas of a service. Pure.
 /// </summary>
-internal sealed class BackupCatalog(StateSnapshot state)
+public sealed class BackupCatalog(StateSnapshot state)
 {
     /// <summary>After its scheduled time, a backup may take this long to start.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromHours(1);
@@ -24,8 +24,8 @@ internal sealed class BackupCatalog(StateSnapshot state)
 
     /// <summary>The changes that remove a policy and end its backups. A restore continues.</summary>
     public IEnumerable<Change> Remove(BackupPolicy policy) => Runs.SelectMany(runs => runs)
-        .Where(run => PolicyOf(run.Namespace, run.Volume)?.Key == policy.Key && (run.IsOver || !run.IsRestore))
-        .Select(run => run.IsOver ? Change.Delete(run) : Change.Update(run with { Error = "the policy was removed" }))
+        .Where(run => PolicyOf(run.Namespace, run.Volume)?.Key == policy.Key && (run.IsFinished || !run.IsRestore))
+        .Select(run => run.IsFinished ? Change.Delete(run) : Change.Update(run with { Error = "the policy was removed" }))
         .Prepend(Change.Delete(policy));
 
     public static string Describe(string ns, string volume) =>
@@ -51,17 +51,17 @@ internal sealed class BackupCatalog(StateSnapshot state)
     public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string ns, string pattern) => state.Volumes
         .StartingWith(EngineNames.Of(ns, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(row => row.Value)
         .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == ns
-            && SlotTemplates.Matches(pattern, copy.PlainName));
+            && SlotTemplates.Matches(pattern, copy.DisplayName));
 
     /// <summary>The name of the volume's runs and snapshots: its own, or that of its replicas' template.</summary>
-    public string SavedAs(string ns, string volume) =>
+    public string BackupNameOf(string ns, string volume) =>
         PolicyOf(ns, volume) is { Settings.DumpsOneMember: true } policy ? policy.Volume : volume;
 
-    /// <summary>Its existing volumes, as in <see cref="SavedAs"/>; one empty name for the cluster state.</summary>
+    /// <summary>Its existing volumes, as in <see cref="BackupNameOf"/>; one empty name for the cluster state.</summary>
     public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster
         ? [""]
         : CopiesMatching(state, policy.Namespace, policy.Volume)
-            .Select(copy => policy.Settings.DumpsOneMember ? policy.Volume : copy.PlainName).Distinct()
+            .Select(copy => policy.Settings.DumpsOneMember ? policy.Volume : copy.DisplayName).Distinct()
             .Where(name => PolicyOf(policy.Namespace, name)?.Key == policy.Key);
 
     public IEnumerable<BackupRun> BackupsOf(string ns, string volume) =>
@@ -78,7 +78,7 @@ internal sealed class BackupCatalog(StateSnapshot state)
             .Select(copy => copy.Meta.CreatedAt).Append(policy.ScheduleSetAt)
             .Append(last is null ? default : last.PhaseStartedAt).Max();
         _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var problem);
-        var isInProgress = failures.Length == 0 && runs.Any(run => !run.IsOver && run.Phase != BackupPhase.Queued);
+        var isInProgress = failures.Length == 0 && runs.Any(run => !run.IsFinished && run.Phase != BackupPhase.Queued);
         return new BackupStatus
         {
             Volume = volume,
@@ -93,7 +93,7 @@ internal sealed class BackupCatalog(StateSnapshot state)
 
     /// <returns>null without a policy</returns>
     public BackupStatus? StatusOf(string ns, string volume, DateTimeOffset now) =>
-        PolicyOf(ns, volume) is { } policy ? StatusOf(policy, SavedAs(ns, volume), now) : null;
+        PolicyOf(ns, volume) is { } policy ? StatusOf(policy, BackupNameOf(ns, volume), now) : null;
 
     public IEnumerable<BackupStatus> StatusOf(BackupPolicy policy, DateTimeOffset now) =>
         VolumesOf(policy).Select(volume => StatusOf(policy, volume, now));

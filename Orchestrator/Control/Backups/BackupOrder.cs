@@ -8,14 +8,14 @@ namespace Orchestrator.Control.Backups;
 internal static class BackupOrder
 {
     /// <summary>Runs queued later than this do not count, or a frequent schedule would starve the primary.</summary>
-    private static readonly TimeSpan SameRound = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan BatchWindow = TimeSpan.FromSeconds(30);
 
     /// <param name="group">queued runs that start together</param>
     /// <returns>null if they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, BackupRun[] group)
     {
         var pending = new Lazy<HashSet<TaskId>>(() => [.. state.All(StoredKinds.BackupRuns).Values
-            .Where(run => !run.IsOver && run.Meta.CreatedAt <= group[0].Meta.CreatedAt + SameRound)
+            .Where(run => !run.IsFinished && run.Meta.CreatedAt <= group[0].Meta.CreatedAt + BatchWindow)
             .Select(run => StoppedBy(state, run))
             // A run that stops a primary too may itself be waiting.
             .Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))

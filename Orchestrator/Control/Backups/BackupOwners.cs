@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Backups;
 /// The IDs that tag the snapshots of this cluster and of the clusters that it was restored from, its originals. Each
 /// cluster restore (a fork) adds one. Pure.
 /// </summary>
-internal sealed class BackupOwners(Cluster cluster)
+public sealed class BackupOwners(Cluster cluster)
 {
     /// <summary>Marks the ID of a restored cluster, so that any other cluster can recognize its snapshots.</summary>
     public const string ForkPrefix = "restored-";
@@ -12,9 +12,9 @@ internal sealed class BackupOwners(Cluster cluster)
     /// <summary>Oldest first.</summary>
     private readonly string[] _ids = [cluster.Id.Value, .. cluster.Forks.Select(fork => fork.Id)];
 
-    public string Own => _ids[^1];
+    public string CurrentId => _ids[^1];
 
-    public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.OwnerOf(snapshot) == Own;
+    public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.OwnerOf(snapshot) == CurrentId;
 
     /// <returns>0 for an unrelated cluster, such as a rehearsal of this one; the highest for this cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ids, SnapshotNames.OwnerOf(snapshot)) + 1;

@@ -7,16 +7,16 @@ namespace Orchestrator.Control.Backups;
 /// Decides the transitions of runs (backups and restores) that need no restic: admission, stopping tasks and timeouts.
 /// The runs of a group, its members, advance together. A step is the restic work of one phase. Pure.
 /// </summary>
-internal static class BackupPlanner
+public static class BackupPlanner
 {
     /// <summary>Backups in each namespace at a time. Restores are not limited.</summary>
     public const int MaxActive = 4;
 
     /// <summary>The timeout for waiting in the queue, and for each step.</summary>
-    public static readonly TimeSpan PhaseLimit = TimeSpan.FromHours(24);
+    public static readonly TimeSpan PhaseTimeout = TimeSpan.FromHours(24);
 
     /// <summary>The timeout for a job that uses the volume to end, or for availability limits to allow it.</summary>
-    public static readonly TimeSpan WaitLimit = TimeSpan.FromHours(1);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
     /// <summary>The run waits for the requests of its <see cref="StepPlan"/>.</summary>
     public static bool HasStep(BackupRun run) => run.Error.Length == 0 && run.Phase switch
@@ -39,14 +39,14 @@ internal static class BackupPlanner
     /// <returns>one transaction; empty if nothing can advance</returns>
     public static ImmutableArray<Change> Decide(StateSnapshot state, DateTimeOffset now, Func<string, bool> hasWorker)
     {
-        BackupRun[] open =
+        BackupRun[] active =
         [
-            .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsOver)
+            .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsFinished)
                 .OrderBy(run => !run.IsRestore).ThenBy(run => run.IsCluster).ThenBy(run => run.Meta.CreatedAt),
         ];
-        var started = Array.FindAll(open, run => run.Phase != BackupPhase.Queued);
-        var restoring = open.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
-        return open.Where(run => run.IsFirst).Select(run => Decide(state, run, started, restoring, now, hasWorker))
+        var started = Array.FindAll(active, run => run.Phase != BackupPhase.Queued);
+        var restoring = active.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
+        return active.Where(run => run.IsFirst).Select(run => Decide(state, run, started, restoring, now, hasWorker))
             .FirstOrDefault(changes => !changes.IsEmpty, []);
     }
 
@@ -54,13 +54,13 @@ internal static class BackupPlanner
         StateSnapshot state, BackupRun run, BackupRun[] started, HashSet<string> restoring, DateTimeOffset now,
         Func<string, bool> hasWorker)
     {
-        var next = new RunTransitions(state, run, now);
-        var members = next.Members;
+        var transitions = new RunTransitions(state, run, now);
+        var members = transitions.Members;
         if (members.All(member => member.Error.Length > 0))
-            return members.Any(member => hasWorker(member.Id)) ? [] : next.Fail(run.Error);
+            return members.Any(member => hasWorker(member.Id)) ? [] : transitions.Fail(run.Error);
         var isStopping = members.All(member => member.Phase == BackupPhase.Stopping);
         var error = ErrorOf(members, isStopping, now);
-        if (next.IsStopBroken)
+        if (transitions.WasResumedEarly)
             error ??= Suspensions.ResumedError;
         var isWaitingBackup = !run.IsRestore && IsWaitingToStop(run);
         if (isWaitingBackup && members.Any(member => restoring.Contains(member.Subject)))
@@ -71,12 +71,12 @@ internal static class BackupPlanner
         if (isWaitingBackup && members.Any(member => IsRepositoryBusy(member, started)))
             return [];
         if (isStopping)
-            return next.StopTasks();
+            return transitions.StopTasks();
         return run.Phase switch
         {
-            BackupPhase.Starting => next.AwaitTask(),
-            BackupPhase.Saving => next.EndSaving(),
-            BackupPhase.Queued => TryAdmit(state, run, next, started, now),
+            BackupPhase.Starting => transitions.AwaitTask(),
+            BackupPhase.Saving => transitions.EndSaving(),
+            BackupPhase.Queued => TryAdmit(state, run, transitions, started, now),
             _ => [],
         };
     }
@@ -85,17 +85,17 @@ internal static class BackupPlanner
     private static string? ErrorOf(BackupRun[] members, bool areAllStopping, DateTimeOffset now) =>
         Array.Find(members, member => member.Error.Length > 0)?.Error ?? members
             .Where(member => areAllStopping || member.Phase != BackupPhase.Stopping)
-            .Select(member => ExceededLimit(member, members.Max(other => other.PhaseStartedAt), now))
+            .Select(member => TimeoutError(member, members.Max(other => other.PhaseStartedAt), now))
             .FirstOrDefault(text => text is not null);
 
     private static ImmutableArray<Change> TryAdmit(
-        StateSnapshot state, BackupRun run, RunTransitions next, BackupRun[] started, DateTimeOffset now)
+        StateSnapshot state, BackupRun run, RunTransitions transitions, BackupRun[] started, DateTimeOffset now)
     {
         // Forming a group is the expensive part, and most queued runs wait.
-        var group = ReasonToStayQueued(run, started) is null ? RunGroups.Form(state, run, now) : next.Members;
+        var group = ReasonToStayQueued(run, started) is null ? RunGroups.Create(state, run, now) : transitions.Members;
         var reason = BackupOrder.ReasonToWait(state, group)
             ?? group.Select(member => ReasonToStayQueued(member, started)).FirstOrDefault(text => text is not null);
-        return reason is null ? next.Admit(group) : next.Wait(reason);
+        return reason is null ? transitions.Admit(group) : transitions.Wait(reason);
     }
 
     private static bool NeedsRepository(BackupRun restore) =>
@@ -114,13 +114,13 @@ internal static class BackupPlanner
     private static bool SharesRepository(BackupRun run, BackupRun other) =>
         other.Settings.Repository.Location == run.Settings.Repository.Location;
 
-    private static string? ExceededLimit(BackupRun run, DateTimeOffset since, DateTimeOffset now)
+    private static string? TimeoutError(BackupRun run, DateTimeOffset since, DateTimeOffset now)
     {
         if (run.Phase is BackupPhase.Stopping or BackupPhase.Saving && now - run.StoppedAt > run.Settings.MaxDowntime)
             return run.Phase == BackupPhase.Stopping
                 ? "the volume's tasks did not stop within the downtime limit"
                 : "the backup took longer than the downtime limit: raise --max-downtime, or use a dump command";
-        var limit = run is { Phase: BackupPhase.Stopping, StoppedAt: null } ? WaitLimit : PhaseLimit;
+        var limit = run is { Phase: BackupPhase.Stopping, StoppedAt: null } ? WaitTimeout : PhaseTimeout;
         return now - since <= limit ? null
             : $"the limit of {limit.TotalHours:0} h was reached in the phase {run.Phase.ToString().ToLowerInvariant()}"
                 + (run.Waiting.Length > 0 ? $": {run.Waiting}" : "")

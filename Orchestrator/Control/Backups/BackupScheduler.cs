@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Queues the backups that are due, records overdue ones, and bounds the history. Pure.</summary>
-internal static class BackupScheduler
+public static class BackupScheduler
 {
     /// <summary>The finished runs that are kept for each volume, besides its last successful backup.</summary>
     public const int KeptRuns = 10;
@@ -42,7 +42,7 @@ internal static class BackupScheduler
             Forks = state.Cluster.Forks.Add(new() { Id = BackupOwners.ForkPrefix + identity, At = now }),
         }),
         .. state.All(StoredKinds.BackupRuns).Values.SelectMany(run => ScratchServices.Remove(state, run)),
-        .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsOver).Select(Change.Delete),
+        .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsFinished).Select(Change.Delete),
         .. state.All(StoredKinds.BackupPolicies).Values.Select(
             policy => Change.Update(policy with { ScheduledUntil = now })),
     ];
@@ -61,7 +61,7 @@ internal static class BackupScheduler
         [
             Change.Update(policy with { ScheduledUntil = now, Overdue = overdue }),
             .. catalog.VolumesOf(policy)
-                .Where(volume => catalog.BackupsOf(policy.Namespace, volume).All(run => run.IsOver))
+                .Where(volume => catalog.BackupsOf(policy.Namespace, volume).All(run => run.IsFinished))
                 .Select(volume => Change.Create(NewRun(policy, volume, ids(), now))),
         ];
     }
@@ -69,14 +69,14 @@ internal static class BackupScheduler
     private static IEnumerable<BackupRun> Expired(
         StateSnapshot state, BackupCatalog catalog, BackupRun[] runs, DateTimeOffset now)
     {
-        var (space, volume) = (runs[0].Namespace, runs[0].Volume);
-        var hasPolicy = catalog.PolicyOf(space, volume) is not null;
+        var (ns, volume) = (runs[0].Namespace, runs[0].Volume);
+        var hasPolicy = catalog.PolicyOf(ns, volume) is not null;
         var isCovered = hasPolicy && (volume.Length == 0 || BackupPolicy.IsTemplate(volume)
-            || BackupCatalog.ActiveCopies(state, space, volume).Length > 0);
+            || BackupCatalog.ActiveCopies(state, ns, volume).Length > 0);
         // The last backup outlives the volume, so that the next backup notices a new volume of that name.
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
-        return runs.Where(run => run.IsOver).Reverse().Where((run, newer) => run != lastBackup
+        return runs.Where(run => run.IsFinished).Reverse().Where((run, newer) => run != lastBackup
             && (newer >= KeptRuns || (!isCovered && now - run.PhaseStartedAt > OrphanLifetime)));
     }
 }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The state of one volume's backups, derived from its policy and its runs.</summary>
-internal sealed record BackupStatus
+public sealed record BackupStatus
 {
     public required string Volume { get; init; }
 

@@ -8,9 +8,9 @@ namespace Orchestrator.Control.Backups;
 /// Chooses the task for a dump or restore command. The command runs long after its author was authorized, so it
 /// records the author's permissions, and is rejected in a task that has gained more.
 /// </summary>
-internal static class CommandTargets
+public static class CommandTargets
 {
-    /// <exception cref="BackupRunException">no single task can run the command</exception>
+    /// <exception cref="StorageException">no single task can run the command</exception>
     public static ServiceTask Find(StateSnapshot state, BackupRun run, Volume copy)
     {
         var view = state.In(run.Namespace);
@@ -19,14 +19,14 @@ internal static class CommandTargets
         // Readers and jobs, such as an exporter, are used only if there is no other task.
         var best = running.GroupBy(task => task.Run > 0 || !VolumeMounts.Of(view, task).Any(
             mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)).MinBy(group => group.Key)?.ToArray()
-            ?? throw BackupRunException.Conflict(NoTask(run.Volume));
+            ?? throw StorageException.Conflict(NoTask(run.Volume));
         if (best.DistinctBy(task => task.ServiceId).Count() > 1)
-            throw BackupRunException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
+            throw StorageException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
                 + "where the command should run: mount it read-only in the others, or use --consistency stop");
         var allowed = run.Settings.CommandAccess;
         return allowed.Contains(BackupSettings.AnyAccess) || !AccessOf(view, best[0]).Except(allowed).Any()
             ? best[0]
-            : throw BackupRunException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
+            : throw StorageException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
                 + "that the author of the command lacked: a user who may enter the task must set the command again");
     }
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Backups;
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
     /// <summary>For pulling the image and initializing the database.</summary>
-    public static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(15);
+    public static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>
     /// The node has seen the task listen, see <see cref="Assignment.MustListen"/>. These delays are for the images
@@ -21,7 +21,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     /// <returns>null if the command can run</returns>
     public string? ReasonToWait()
     {
-        if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.Serves) is { } ready)
+        if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
             var hasCheck = HasCheck(state.SpecOf(ready)) || run.CopiesFiles; // nothing is initialized then
             if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
@@ -49,10 +49,10 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         if (restores.Find(other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt)
             is { } failed)
             return $"the restore of volume {failed.Volume}, which the same task mounts, failed";
-        if (restores.Exists(other => !other.IsOver && other.Phase != BackupPhase.Starting))
+        if (restores.Exists(other => !other.IsFinished && other.Phase != BackupPhase.Starting))
             return null;
-        return now - restores.Append(run).Max(other => other.PhaseStartedAt) > StartLimit
-            ? $"no task became ready on the new copy in {StartLimit.TotalMinutes:0} minutes: {ReasonToWait()}"
+        return now - restores.Append(run).Max(other => other.PhaseStartedAt) > StartTimeout
+            ? $"no task became ready on the new copy in {StartTimeout.TotalMinutes:0} minutes: {ReasonToWait()}"
             : null;
     }
 
@@ -61,10 +61,10 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
 
     /// <summary>A task that can run the restore command, placed or waiting.</summary>
     public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
-        new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.PlainName)
+        new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .SelectMany(service => state.TasksOf(service.Id).Values)
             .Where(task => task.Run == 0 && VolumeMounts.NeedsVolumes(task)
-                && DumpLoads.IsWritten(copy, VolumeMounts.Of(state, task)))
+                && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
             .MaxBy(task => task.Meta.CreatedAt);
 
     private string? CrashLoop()

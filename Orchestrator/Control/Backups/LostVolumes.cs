@@ -16,11 +16,11 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     private readonly VolumeUsers _users = new(state);
 
     private IEnumerable<Volume> Copies => state.VolumesOn(node).Where(copy => copy.Namespace == ns)
-        .OrderBy(copy => OpenRestoreOf(state, copy.PlainName) is null);
+        .OrderBy(copy => OpenRestoreOf(state, copy.DisplayName) is null);
 
     /// <param name="state">scoped to one namespace</param>
     public static BackupRun? OpenRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
-        .Values.FirstOrDefault(run => run is { IsRestore: true, IsOver: false } && run.Volume == volume);
+        .Values.FirstOrDefault(run => run is { IsRestore: true, IsFinished: false } && run.Volume == volume);
 
     /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
     public IEnumerable<List<Volume>> Groups(DateTimeOffset now)
@@ -40,11 +40,11 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     public string? SkipReason(Volume copy)
     {
         var arguments = EngineNames.Arguments(copy.Name);
-        if (OpenRestoreOf(state, copy.PlainName) is not null)
+        if (OpenRestoreOf(state, copy.DisplayName) is not null)
             return null;
         if (copy is { IsPerNode: true, Slots.IsEmpty: true })
             return "each node has its own copy";
-        var policy = _catalog.PolicyOf(copy.Namespace, copy.PlainName);
+        var policy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName);
         if (ReplicaVolumes.IsMember(state, copy))
         {
             var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
@@ -59,7 +59,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     public (BackupRun? Run, Change[] Changes) Restore(string volume, string hostname, Func<BackupRun> createRun)
     {
         if (state.Node(node) is not null)
-            throw BackupRunException.Conflict($"node {hostname} must be removed before its volumes are restored");
+            throw StorageException.Conflict($"node {hostname} must be removed before its volumes are restored");
         var run = OpenRestoreOf(state, volume);
         var lost = Array.Find(BackupCatalog.ActiveCopies(state, ns, volume), copy => copy.NodeId == node);
         if (run is not null || lost is null)
@@ -70,22 +70,22 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     }
 
     public IEnumerable<string> Warnings() => Copies.Where(WasReplaced).Select(copy =>
-        $"volume {copy.PlainName} was reset or has failed over, and keeps its current data. To return to its "
+        $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
         + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}");
 
     public bool IsNeeded(Volume copy) =>
-        copy.IsStale || _users.UsersOf(copy).Any(user => user.OnlyNode is null && !HasServingTask(user.ServiceId));
+        copy.IsStale || _users.UsersOf(copy).Any(user => user.PinnedNode is null && !HasServingTask(user.ServiceId));
 
-    public BackupRun? LastBackupOf(string volume) => LastBackupNamed(_catalog.SavedAs(ns, volume));
+    public BackupRun? LastBackupOf(string volume) => LastBackupNamed(_catalog.BackupNameOf(ns, volume));
 
     /// <summary>The newest backup holds this copy's data, but a reset or a failover has replaced the copy.</summary>
     private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && LastBackupNamed(copy.PlainName)?.Lineage == copy.Lineage
+        && LastBackupNamed(copy.DisplayName)?.Lineage == copy.Lineage
         && CurrentCopies.Of(state, copy.Name).All(current => current.Lineage != copy.Lineage);
 
     private BackupRun? LastBackupNamed(string volume) =>
         _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
 
     private bool HasServingTask(ServiceId service) =>
-        state.TasksOf(service).Values.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task));
+        state.TasksOf(service).Values.Any(task => task.Status.IsServing && !NodeFitness.IsLost(state, task));
 }

@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Backups;
 /// the same data. The run locks no volume, because another member can take over. A lineage identifies the data, and
 /// changes when the data starts over. Pure; one instance for each decision.
 /// </summary>
-internal sealed class MemberRun(StateSnapshot state, BackupRun run)
+public sealed class MemberRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedMembers = 3;
 
@@ -21,7 +21,7 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
     private readonly BackupMember _member = run.Member!;
 
     /// <summary>The chosen member's copy, with the shared lineage; null if it is gone.</summary>
-    public Volume? Copy => Array.Find(Copies, copy => copy.PlainName == _member.Volume) is { } copy
+    public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _member.Volume) is { } copy
         ? copy with { Origin = _member.Lineage }
         : null;
 
@@ -41,7 +41,7 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
     ];
 
     private IEnumerable<Candidate> Ready =>
-        Running.Where(member => member.Task.Status.Serves && !_member.Failed.Contains(member.Copy.PlainName));
+        Running.Where(member => member.Task.Status.IsServing && !_member.Failed.Contains(member.Copy.DisplayName));
 
     /// <summary>A folder may be local, so restic stays on one node while the member changes.</summary>
     /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
@@ -53,7 +53,7 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
     }
 
     /// <returns>the run with its member, and with the node that runs restic</returns>
-    /// <exception cref="BackupRunException">no member can run the command</exception>
+    /// <exception cref="StorageException">no member can run the command</exception>
     public BackupRun Assign()
     {
         var copy = (run.IsRestore ? RestoreTarget() : Ready.FirstOrDefault() ?? throw NotReady(run.Volume)).Copy;
@@ -68,16 +68,16 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
                 ?? FolderNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) ?? host.NodeId,
             Member = _member with
             {
-                Volume = copy.PlainName, Copies = [.. Copies.Take(MaxRecordedCopies).Select(other => other.Lineage)],
+                Volume = copy.DisplayName, Copies = [.. Copies.Take(MaxRecordedCopies).Select(other => other.Lineage)],
             },
         };
     }
 
-    /// <exception cref="BackupRunException">the chosen member can no longer run the command</exception>
+    /// <exception cref="StorageException">the chosen member can no longer run the command</exception>
     public Volume RequireCopy()
     {
         if (run.IsRestore && !IsChosen(RestoreTarget()))
-            throw BackupRunException.Conflict("another member became the primary: repeat the restore");
+            throw StorageException.Conflict("another member became the primary: repeat the restore");
         return run.IsRestore || Ready.Any(IsChosen) ? Copy! : throw NotReady(_member.Volume);
     }
 
@@ -87,7 +87,7 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
         var hasDumpFailed = result is { Error.Length: > 0, IsLocked: false, Snapshot.Length: 0 };
         if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed)
             return null;
-        var retry = (run with { Warning = "" }).Warned($"member {_member.Volume}: {result.Error}");
+        var retry = (run with { Warning = "" }).WithWarning($"member {_member.Volume}: {result.Error}");
         // A small dump of any other member may only show that this member has not caught up.
         var isPrimaryEmptied = result.IsEmptied && Running.Any(member => IsChosen(member) && member.IsPrimary);
         if (!isPrimaryEmptied && _member.Failed.Length + 1 < MaxTriedMembers && !Ready.All(IsChosen))
@@ -106,10 +106,10 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
         ? run
         : run with { Member = _member with { Lineage = ContinuedLineage(history) ?? run.Id } };
 
-    private static BackupRunException NotReady(string volume) =>
-        BackupRunException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
+    private static StorageException NotReady(string volume) =>
+        StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
 
-    private bool IsChosen(Candidate candidate) => candidate.Copy.PlainName == _member.Volume;
+    private bool IsChosen(Candidate candidate) => candidate.Copy.DisplayName == _member.Volume;
 
     private string? ContinuedLineage(SnapshotHistory history)
     {
@@ -133,11 +133,11 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
             .FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
         if (probed is null)
         {
-            var wanted = _member.Volume.Length > 0 ? _member.Volume : run.Volume;
-            return Ready.FirstOrDefault(member => SlotTemplates.Matches(wanted, member.Copy.PlainName))
-                ?? throw NotReady(wanted);
+            var pattern = _member.Volume.Length > 0 ? _member.Volume : run.Volume;
+            return Ready.FirstOrDefault(member => SlotTemplates.Matches(pattern, member.Copy.DisplayName))
+                ?? throw NotReady(pattern);
         }
-        return Array.Find(Running, member => member.IsPrimary) ?? throw BackupRunException.Conflict(
+        return Array.Find(Running, member => member.IsPrimary) ?? throw StorageException.Conflict(
             "a dump is restored through the primary, but no task passes the role probe: see "
             + $"swarmnet service ps {probed.Spec.Name}{Namespaces.Flag(run.Namespace)}");
     }

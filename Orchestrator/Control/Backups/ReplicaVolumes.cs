@@ -8,8 +8,8 @@ internal static class ReplicaVolumes
 {
     /// <summary>A role probe or the backup policy indicates that the volume's service replicates the data.</summary>
     public static bool IsReplicated(StateSnapshot state, Volume copy) =>
-        new BackupCatalog(state).PolicyOf(copy.Namespace, copy.PlainName) is { Settings.DumpsOneMember: true }
-        || new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.PlainName)
+        new BackupCatalog(state).PolicyOf(copy.Namespace, copy.DisplayName) is { Settings.DumpsOneMember: true }
+        || new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
     /// <summary>Other slots of its service have data of their own. They may be replicas or shards.</summary>
@@ -25,9 +25,9 @@ internal static class ReplicaVolumes
         var text = "first check where the data is left: no other member of its service is on a node that is up. If "
             + $"a member elsewhere has the data: {reset}";
         var catalog = new BackupCatalog(state);
-        if (catalog.PolicyOf(copy.Namespace, copy.PlainName) is not { } policy)
+        if (catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not { } policy)
             return text;
-        var saved = BackupCatalog.Arguments(copy.Namespace, catalog.SavedAs(copy.Namespace, copy.PlainName));
+        var saved = BackupCatalog.Arguments(copy.Namespace, catalog.BackupNameOf(copy.Namespace, copy.DisplayName));
         var first = policy.Settings.Command.IsEmpty ? "" : $"stop the clients, run {reset}, and then ";
         return $"{text}; otherwise restore the backup: {first}swarmnet volume restore {saved}";
     }

@@ -7,14 +7,14 @@ namespace Orchestrator.Control.Backups;
 /// <param name="Policy">the policy of its newest backup</param>
 /// <param name="Backups">the last successful one of each volume, newest first</param>
 /// <param name="Last">null if it was never checked</param>
-internal sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? Last)
+public sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? Last)
 {
     /// <summary>A failed check is repeated on the same part of the data.</summary>
     public int NextRound => Last is null ? 0 : Last.Round + (Last.Error.Length == 0 ? 1 : 0);
 }
 
 /// <summary>Decides which repository to check, and which part of its data to read. Pure.</summary>
-internal static class RepositoryChecks
+public static class RepositoryChecks
 {
     public static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
@@ -33,10 +33,10 @@ internal static class RepositoryChecks
                let policy = run is null ? null : catalog.PolicyOf(run.Namespace, run.Volume)
                where policy is not null && policy.Settings.Repository.Location == run.Settings.Repository.Location
                orderby run.PhaseStartedAt descending
-               group (policy, run) by (policy.Namespace, Target: TargetOf(run)) into same
+               group (policy, run) by (policy.Namespace, Target: TargetOf(run)) into backups
                select new UsedRepository(
-                   same.Key.Target, same.First().policy, [.. same.Select(item => item.run)],
-                   checks[same.Key].MaxBy(check => check.At));
+                   backups.Key.Target, backups.First().policy, [.. backups.Select(item => item.run)],
+                   checks[backups.Key].MaxBy(check => check.At));
     }
 
     /// <summary>A manual backup also triggers a check, and any backup does after a failed check.</summary>
@@ -44,7 +44,7 @@ internal static class RepositoryChecks
     public static IEnumerable<UsedRepository> Due(StateSnapshot state, NodeId leader, DateTimeOffset now)
     {
         var busy = state.All(StoredKinds.BackupRuns).Values
-            .Where(run => !run.IsOver && run.Phase != BackupPhase.Queued)
+            .Where(run => !run.IsFinished && run.Phase != BackupPhase.Queued)
             .Select(run => run.Settings.Repository.Location).ToHashSet();
         return All(state).Where(repository => state.Level >= Formats.Version05 && IsDue(repository)
             && !busy.Contains(repository.Policy.Settings.Repository.Location)

@@ -3,14 +3,14 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Resolves a repository's secrets by name, so that a secret rotation applies at once. Pure.</summary>
-internal static class RepositorySecrets
+public static class RepositorySecrets
 {
     private const int MaxLength = 1024;
 
-    /// <exception cref="BackupRunException">a secret is missing, or is not one line of text</exception>
-    public static ResticAccess Resolve(StateSnapshot state, string space, BackupRepository repository)
+    /// <exception cref="StorageException">a secret is missing, or is not one line of text</exception>
+    public static ResticAccess Resolve(StateSnapshot state, string ns, BackupRepository repository)
     {
-        var view = state.In(space);
+        var view = state.In(ns);
         return new ResticAccess
         {
             Location = repository.Location,
@@ -19,23 +19,23 @@ internal static class RepositorySecrets
             SecretKey = repository.IsFolder ? "" : TextOf(view, repository.SecretKeySecret),
             Region = repository.Region,
             CaCertificates = repository.CaCertificates,
-            Namespace = space,
+            Namespace = ns,
         };
     }
 
     /// <summary>Trimmed as restic trims a password file, so that the same file works with plain restic.</summary>
     private static string TextOf(StateSnapshot view, string name)
     {
-        var secret = view.SecretNamed(name) ?? throw BackupRunException.Invalid(
+        var secret = view.SecretNamed(name) ?? throw StorageException.Invalid(
             $"secret {name} not found: create it with "
             + $"swarmnet secret create{Namespaces.Flag(view.Scope!)} {name} FILE");
         if (secret.Driver is not null)
-            throw BackupRunException.Invalid($"secret {name} has a driver, which provides values only to tasks: use "
+            throw StorageException.Invalid($"secret {name} has a driver, which provides values only to tasks: use "
                 + "a secret with stored data");
         string text;
         try
         {
-            text = SavedText.Decode(secret.Data.Span).Trim();
+            text = TextFile.Decode(secret.Data.Span).Trim();
         }
         catch (FormatException)
         {
@@ -43,7 +43,7 @@ internal static class RepositorySecrets
         }
         return text.Length is > 0 and <= MaxLength && !text.Any(char.IsControl) && !secret.IsTemplate
             ? text
-            : throw BackupRunException.Invalid(
+            : throw StorageException.Invalid(
                 $"secret {name} must hold one line of UTF-8 text of up to {MaxLength} characters, and no template");
     }
 }

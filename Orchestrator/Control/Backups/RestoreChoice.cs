@@ -8,32 +8,32 @@ namespace Orchestrator.Control.Backups;
 /// Chooses the snapshot of a restore, and those of the volumes that are restored with it. A set is the snapshots taken
 /// during one stop of the tasks, and partners are its other volumes. Siblings are mounted by the same tasks. Pure.
 /// </summary>
-internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
+public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
 
     /// <summary>False if the caller also restores the other volumes of the tasks.</summary>
-    public bool WarnsOfSiblings { get; init; } = true;
+    public bool WarnsAboutSiblings { get; init; } = true;
 
     private bool IsAlone => run.IsAlone || run.Source != run.Volume;
 
     private BackupOwners Owners => history.Owners;
 
     /// <returns>the run with its snapshot, and then a new run for each other volume</returns>
-    /// <exception cref="BackupRunException">no snapshot fits, or its set cannot be restored whole</exception>
+    /// <exception cref="StorageException">no snapshot fits, or its set cannot be restored whole</exception>
     public BackupRun[] Decide()
     {
         var snapshot = run.Snapshot.Length > 0 ? Named() : Default();
         if (run.Snapshot.Length == 0)
-            RequireClearChoice(snapshot);
+            RequireUnambiguous(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
         if (isDump && run.Settings.Command.IsEmpty)
-            throw BackupRunException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
+            throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
                 + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
                 + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
         // The policy's command does not apply to the snapshots from before it used dumps.
         if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
-            throw BackupRunException.Conflict(
+            throw StorageException.Conflict(
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
         var others = IsAlone ? [] : _siblings.Connected(run.Volume, partners.Contains);
@@ -49,9 +49,9 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         };
         if (!isDump)
             first = AsFileRestore(first);
-        var ofSiblings = isDump || !WarnsOfSiblings ? [] : WarningsOfSiblings(snapshot, others);
-        foreach (var warning in WarningsOf(snapshot).Concat(ofSiblings))
-            first = first.Warned(warning);
+        var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, others);
+        foreach (var warning in WarningsOf(snapshot).Concat(siblingWarnings))
+            first = first.WithWarning(warning);
         return [first, .. others.Select(volume => RunOf(volume, snapshot))];
     }
 
@@ -70,35 +70,35 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
     }
 
     private ResticSnapshot Named() =>
-        history.SnapshotsOf(run.Source).Where(s => SnapshotNames.IsOf(s, run)).ToArray() switch
+        history.SnapshotsOf(run.Source).Where(s => SnapshotNames.BelongsTo(s, run)).ToArray() switch
         {
             [var only] => only,
-            [] => throw BackupRunException.Conflict(
+            [] => throw StorageException.Conflict(
                 $"the repository has no snapshot {run.Snapshot} of volume {run.Source}"),
-            _ => throw BackupRunException.Conflict($"several snapshots begin with {run.Snapshot}: give more of the ID"),
+            _ => throw StorageException.Conflict($"several snapshots begin with {run.Snapshot}: give more of the ID"),
         };
 
-    private ResticSnapshot Default() => history.DefaultOf(run.Source) ?? throw BackupRunException.Conflict(
+    private ResticSnapshot Default() => history.DefaultOf(run.Source) ?? throw StorageException.Conflict(
         history.SnapshotsOf(run.Source) is [.., var newest]
             ? $"the repository has no good snapshot of volume {run.Source}: the newest "
-                + $"{history.FlawOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
+                + $"{history.DefectOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
             : $"the repository has no snapshot of volume {run.Source}");
 
     /// <summary>The default is a guess if other data may be newer. Only the user knows which is right.</summary>
-    private void RequireClearChoice(ResticSnapshot chosen)
+    private void RequireUnambiguous(ResticSnapshot chosen)
     {
         var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
         if (LaterSuspect(chosen) is { } suspect)
-            throw BackupRunException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
-                + $"{history.FlawOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, or {good}");
-        if (RivalFromOriginal(chosen) is { } rival)
-            throw BackupRunException.Conflict("the original of a restored cluster has continued its backups. Add "
-                + $"--snapshot {rival.Id[..8]} for the original's data of {TimeOf(rival)}, or {good}");
-        if (RivalAcrossFork(chosen) is { } other && !Owners.IsOwn(chosen))
-            throw BackupRunException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
+            throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
+                + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, or {good}");
+        if (DivergedSnapshot(chosen) is { } diverged)
+            throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
+                + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {good}");
+        if (ForkedSnapshot(chosen) is { } other && !Owners.IsOwn(chosen))
+            throw StorageException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
                 + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {good}");
         if (NewerCopyThan(chosen) is { } copy)
-            throw BackupRunException.Conflict($"node {copy.Hostname} has a copy of the volume that is newer than its "
+            throw StorageException.Conflict($"node {copy.Hostname} has a copy of the volume that is newer than its "
                 + $"backup. To use it, scale the service to 0, and run swarmnet volume reset --node {copy.NodeId} "
                 + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {good}");
     }
@@ -108,17 +108,17 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsSuspect(run.Source, s));
 
     /// <summary>A good snapshot that the original cluster took after it was restored elsewhere.</summary>
-    private ResticSnapshot? RivalFromOriginal(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+    private ResticSnapshot? DivergedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => Owners.HasDiverged(s) && Owners.RankOf(s) < Owners.RankOf(chosen))
         .LastOrDefault(s => IsGood(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
 
     /// <summary>A good snapshot of another cluster, where one of the two may come from a restore rehearsal.</summary>
-    private ResticSnapshot? RivalAcrossFork(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+    private ResticSnapshot? ForkedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => IsGood(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
         .LastOrDefault(s =>
             Owners.IsOfUnrelatedFork(chosen) || (Owners.IsOfUnrelatedFork(s) && s.Time > chosen.Time));
 
-    private bool IsGood(ResticSnapshot snapshot) => history.FlawOf(run.Source, snapshot) is null;
+    private bool IsGood(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
 
     /// <summary>A move or a failover leaves such a copy. It matters only when the current one lacks its data.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
@@ -163,7 +163,7 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         };
     }
 
-    private BackupRunException PartnerError(ResticSnapshot snapshot, string reason) => BackupRunException.Conflict(
+    private StorageException PartnerError(ResticSnapshot snapshot, string reason) => StorageException.Conflict(
         $"snapshot {snapshot.Id[..8]} was saved together with other volumes, but {reason}. To restore only this "
         + $"volume, add --from {run.Volume}");
 
@@ -176,18 +176,18 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         if (unreported.Count > 0 && run.Source == run.Volume)
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
-        if (!SnapshotNames.IsUndo(snapshot) && history.FlawOf(run.Source, snapshot) is { } flaw)
+        if (!SnapshotNames.IsUndo(snapshot) && history.DefectOf(run.Source, snapshot) is { } flaw)
             yield return $"snapshot {snapshot.Id[..8]} {flaw}";
         var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsUndo(s), snapshot);
-        if (run.Snapshot.Length == 0 && history.FlawOf(run.Source, newest) is { } reason)
+        if (run.Snapshot.Length == 0 && history.DefectOf(run.Source, newest) is { } reason)
             yield return $"the restored data is from {TimeOf(snapshot)}, "
                 + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";
     }
 
-    private IEnumerable<string> WarningsOfSiblings(ResticSnapshot snapshot, List<string> included)
+    private IEnumerable<string> SiblingWarnings(ResticSnapshot snapshot, List<string> included)
     {
         var restored = state.All(StoredKinds.BackupRuns).Values
-            .Where(other => other is { IsRestore: true, IsOver: false } && other.Namespace == run.Namespace)
+            .Where(other => other is { IsRestore: true, IsFinished: false } && other.Namespace == run.Namespace)
             .Select(other => other.Volume).Union(included).ToArray();
         foreach (var volume in _siblings.Of(run.Volume).Except(restored))
             yield return $"the same tasks write to volume {volume}, which is not part of this restore";
@@ -195,7 +195,7 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
             .SelectMany(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume))
             .Where(copy => copy.IsBound && copy.NodeId != run.NodeId);
         foreach (var copy in elsewhere)
-            yield return $"the same tasks mount volume {copy.PlainName} on node {copy.Hostname}, and will wait until "
+            yield return $"the same tasks mount volume {copy.DisplayName} on node {copy.Hostname}, and will wait until "
                 + "both volumes are on one node: restore or move that one too";
         foreach (var partner in IsAlone ? [] : SnapshotNames.PartnersOf(snapshot).Except(restored))
             yield return $"volume {partner} was saved in the same stop, but no service mounts both volumes now"

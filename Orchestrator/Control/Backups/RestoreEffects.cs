@@ -40,7 +40,7 @@ public static class RestoreEffects
                 || state.SpecOf(writer).Template.Networks.Any(joined => joined.Network == NodeNetworks.Host)))
             yield return $"task {state.NameOf(writer)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
-        if (new RestoreTargets(state, run.Namespace, run.Volume).RefusalBy(target) is { } refusal)
+        if (new RestoreTargets(state, run.Namespace, run.Volume).RejectionBy(target) is { } refusal)
             yield return $"the volume's tasks will wait after the restore, because {refusal}";
         foreach (var copy in copies)
             if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)

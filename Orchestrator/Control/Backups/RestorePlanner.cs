@@ -30,13 +30,13 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         // A volume that is only restored along with another one can be restored again afterwards.
         var unfinished = state.All(StoredKinds.BackupRuns).Values
-            .Where(run => run is { IsRestore: true, IsOver: false, IsFirst: true });
+            .Where(run => run is { IsRestore: true, IsFinished: false, IsFirst: true });
         if (unfinished.Any(run => run.Volume == name))
-            throw BackupRunException.InUse($"volume {name} is already being restored");
+            throw StorageException.InUse($"volume {name} is already being restored");
         if (unfinished.Count() >= MaxRestores)
-            throw BackupRunException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
+            throw StorageException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
         if (_copies.Length > 1)
-            throw BackupRunException.Conflict(RunTransitions.SeveralCopies(name));
+            throw StorageException.Conflict(RunTransitions.MultipleCopiesError(name));
     }
 
     /// <summary>The source's policy is removed with its stack. A new stack usually has the same repository.</summary>
@@ -47,7 +47,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     public ServiceTask? ScratchModel(string source) => state.Level >= Formats.Version05
         && source != name && !BackupPolicy.IsTemplate(name)
         && !new VolumeSiblings(state, ns).ServicesOf(name).Any()
-            ? ScratchServices.ModelFor(state, ns, source)
+            ? ScratchServices.SourceTaskOf(state, ns, source)
             : null;
 
     /// <summary>Records the siblings that the caller may not restore. The snapshot decides which are needed.</summary>
@@ -80,7 +80,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         // The source's node has the image, and a repository that is a local folder.
         var sourceNode = options.Node is null && model.NodeId is { } id ? state.Node(id) : null;
-        var node = sourceNode is { IsReady: true, TakesTasks: true } ? sourceNode : Target();
+        var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : Target();
         return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
     }
 
@@ -91,22 +91,22 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     /// <returns>the run of the slot template; null if the request is for one volume</returns>
     private BackupRun? IntoMembers(BackupRun run)
     {
-        var template = _catalog.SavedAs(ns, name);
+        var template = _catalog.BackupNameOf(ns, name);
         var namesMember = template != name;
         var hasCommand = !run.Settings.Command.IsEmpty;
         if (!BackupPolicy.IsTemplate(template) || (namesMember && options is { HasSource: true, HasCommand: false }))
             return null;
         var namesDump = hasCommand && (options.HasSource || options.HasRepository);
         if (!namesDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneMember: true })
-            throw BackupRunException.Invalid(VolumeRefusals.TemplateProblem(state, ns, template));
+            throw StorageException.Invalid(VolumeRefusals.TemplateProblem(state, ns, template));
         if (namesMember && !options.HasCommand)
             throw WholeServiceRefusal(template);
         if (!hasCommand)
-            throw BackupRunException.Invalid(
+            throw StorageException.Invalid(
                 $"the backups of {template} are dumps: give the command that reads one (--command)");
         options.RequireFormat(Formats.DataSafety, "restores into a slot template");
-        if (_catalog.Runs[BackupPolicy.KeyOf(ns, template)].Any(other => other is { IsRestore: true, IsOver: false }))
-            throw BackupRunException.InUse($"volume {template} is already being restored");
+        if (_catalog.Runs[BackupPolicy.KeyOf(ns, template)].Any(other => other is { IsRestore: true, IsFinished: false }))
+            throw StorageException.InUse($"volume {template} is already being restored");
         run = run with
         {
             Volume = template, Source = options.HasSource ? run.Source : template,
@@ -115,15 +115,15 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         };
         var assigned = new MemberRun(state, run).Assign();
         var copy = new MemberRun(state, assigned).RequireCopy();
-        if (namesMember && copy.PlainName != name)
+        if (namesMember && copy.DisplayName != name)
             throw WholeServiceRefusal(template);
         CommandTargets.Find(state, run, copy);
         return run;
     }
 
     /// <summary>A user who names one member may not expect the others to lose their newer data.</summary>
-    private BackupRunException WholeServiceRefusal(string template) =>
-        BackupRunException.Conflict($"volume {name} is a replica, and a dump replaces the data of all members. To do "
+    private StorageException WholeServiceRefusal(string template) =>
+        StorageException.Conflict($"volume {name} is a replica, and a dump replaces the data of all members. To do "
             + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
             + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
 
@@ -133,12 +133,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
             return IntoNewCopy(run, copy);
         if (options.Node is not null)
-            return _copies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.Serves)
+            return _copies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.IsServing)
                 ? IntoNewCopy(run, damaged)
-                : throw BackupRunException.Invalid("a dump is restored on the volume's node, so --node does not apply");
+                : throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
         var current = _copies.FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
         if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
-            throw BackupRunException.Conflict(
+            throw StorageException.Conflict(
                 $"{CommandTargets.NoTask(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
         return CanCopy(current, CommandTargets.Find(state, run, current))
             ? run with { NodeId = current.NodeId, LoadsNewCopy = true, CopiesFiles = true }
@@ -162,10 +162,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         options.RequireFormat(Formats.DataSafety, "restores of a lost volume from a dump");
         if (ReplicaVolumes.IsReplicated(state, lost))
-            throw BackupRunException.Conflict($"volume {name} belongs to a member of replicated software, so a dump "
+            throw StorageException.Conflict($"volume {name} belongs to a member of replicated software, so a dump "
                 + $"could overwrite newer data. Instead, {ReplicaVolumes.Advice(state, lost)}");
         if (LoadReadiness.WriterOf(state, lost) is null)
-            throw BackupRunException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is "
+            throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is "
                 + "none: deploy its service, or scale it up");
         return run with { NodeId = Target().Id, LoadsNewCopy = true };
     }
@@ -173,12 +173,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     private Node Target()
     {
         if (options.Node is "")
-            throw BackupRunException.Invalid("the node is empty");
+            throw StorageException.Invalid("the node is empty");
         var targets = new RestoreTargets(state, ns, name);
         var target = options.Node is { } given ? options.FindNode(given) : targets.Default();
         if (target is null)
-            throw BackupRunException.Invalid($"no node can take volume {name}: " + string.Join(
+            throw StorageException.Invalid($"no node can take volume {name}: " + string.Join(
                 "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(targets.ProblemOf)));
-        return targets.ProblemOf(target) is { } problem ? throw BackupRunException.Conflict(problem) : target;
+        return targets.ProblemOf(target) is { } problem ? throw StorageException.Conflict(problem) : target;
     }
 }

@@ -6,13 +6,13 @@ using Orchestrator.Control.Volumes.Moves;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Selects the node for a restored volume. Siblings are the other volumes of the same tasks. Pure.</summary>
-internal sealed class RestoreTargets(StateSnapshot state, string ns, string volume)
+public sealed class RestoreTargets(StateSnapshot state, string ns, string volume)
 {
     /// <summary>Each candidate runs the scheduler's filters on a changed state.</summary>
-    private const int MaxTrials = 50;
+    private const int MaxCandidates = 50;
 
     private readonly VolumeSiblings _siblings = new(state, ns);
-    private MoveGroup? _trial;
+    private MoveGroup? _simulatedMove;
 
     /// <summary>Current specs decide: a task on a dead node may still have an outdated one.</summary>
     private Service[] Services => field ??= [.. _siblings.ServicesOf(volume)];
@@ -30,7 +30,7 @@ internal sealed class RestoreTargets(StateSnapshot state, string ns, string volu
         var runs = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == ns).ToArray();
         var copies = BackupCatalog.ActiveCopies(state, ns, volume);
         string[] names = [volume, .. _siblings.Of(volume)];
-        var restoring = runs.Where(run => run is { IsRestore: true, IsOver: false } && names.Contains(run.Volume))
+        var restoring = runs.Where(run => run is { IsRestore: true, IsFinished: false } && names.Contains(run.Volume))
             .Select(run => run.NodeId).OfType<NodeId>();
         var current = restoring.Concat(copies.Select(copy => copy.NodeId)).Select(state.Node)
             .FirstOrDefault(node => node is { IsReady: true });
@@ -42,18 +42,18 @@ internal sealed class RestoreTargets(StateSnapshot state, string ns, string volu
         if (usable.Find(node => siblingNodes.Contains(node.Id)) is { } shared)
             return [shared];
         var provenNodes = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
-        var ranked = usable.OrderBy(node => !node.TakesTasks).ThenBy(node => planned?.Invoke(node.Id))
+        var ranked = usable.OrderBy(node => !node.IsSchedulable).ThenBy(node => planned?.Invoke(node.Id))
             .ThenBy(node => !provenNodes.Contains(node.Id))
-            .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxTrials).ToList();
+            .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxCandidates).ToList();
         return ranked.Exists(Accepts) ? ranked.Where(Accepts) : ranked;
 
-        bool Accepts(Node node) => RefusalBy(node) is null;
+        bool Accepts(Node node) => RejectionBy(node) is null;
     }
 
     /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>
-    public string? RefusalBy(Node node) =>
+    public string? RejectionBy(Node node) =>
         BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] && copy.NodeId != node.Id
-            ? (_trial ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).RefusalBy(node)
+            ? (_simulatedMove ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).RefusalBy(node)
             : null;
 
     /// <returns>null if the node can take the copy</returns>

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Backups;
 /// Groups the runs (backups or restores) of sibling volumes, which the same tasks use. They start and end together,
 /// and their snapshots form a set, in which the other volumes are a snapshot's partners. Pure.
 /// </summary>
-internal static class RunGroups
+public static class RunGroups
 {
     /// <summary>Each snapshot names its partners in tags.</summary>
     public const int MaxVolumes = 100;
@@ -52,7 +52,7 @@ internal static class RunGroups
     /// The runs that start with a queued one. A backup that stops the tasks takes in the queued backups of their other
     /// volumes, and adds those that are missing. The result is not stored yet.
     /// </summary>
-    public static BackupRun[] Form(StateSnapshot state, BackupRun run, DateTimeOffset now)
+    public static BackupRun[] Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
         if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop
             || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
@@ -62,7 +62,7 @@ internal static class RunGroups
         if (siblings.Count == 0)
             return [run];
         if (state.Level < Formats.DataSafety)
-            return [run.Warned($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
+            return [run.WithWarning($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
         return [.. siblings.Select(RunOf).Prepend(run).Select(member => member with { Group = run.Id })];
 
         BackupRun RunOf(string volume) => catalog.BackupsOf(run.Namespace, volume).FirstOrDefault(

@@ -14,7 +14,7 @@ namespace Orchestrator.Control.Backups;
 /// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the switch to that copy.</para>
 /// <para>Restore of a dump: Importing. Into a new copy, Stopping, optionally Restoring, and Starting precede it.</para>
 /// </summary>
-internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
+public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
@@ -23,7 +23,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     public BackupRun[] Members => field ??= RunGroups.MembersOf(state, run);
 
     /// <summary>The node has started the tasks again before all snapshots of the backup were saved.</summary>
-    public bool IsStopBroken => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
+    public bool WasResumedEarly => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
         && Members.Any(member => member.Snapshot.Length == 0)
         && Members.SelectMany(ActiveOf).Any(copy => copy.Hold is { IsBroken: true });
 
@@ -42,23 +42,23 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         _ => null,
     };
 
-    public static string SeveralCopies(string volume) => $"volume {volume} has a separate copy on several nodes, and "
+    public static string MultipleCopiesError(string volume) => $"volume {volume} has a separate copy on several nodes, and "
         + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     public ImmutableArray<Change> Wait(string reason) =>
         [.. Members.Where(m => m.Waiting != reason).Select(m => Change.Update(m with { Waiting = reason }))];
 
-    /// <param name="members">from <see cref="RunGroups.Form"/></param>
+    /// <param name="members">from <see cref="RunGroups.Create"/></param>
     public ImmutableArray<Change> Admit(BackupRun[] members)
     {
         if (run.Member is not null)
-            return AdmitInMember();
+            return AssignMember();
         if (members.Length > RunGroups.MaxVolumes)
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
-        if (ForeignHold(members) is { } reason)
+        if (ConflictingHold(members) is { } reason)
             return Wait(reason);
         if (Array.Find(members, member => ActiveOf(member).Length > 1) is { } several)
-            return Fail(SeveralCopies(several.Volume));
+            return Fail(MultipleCopiesError(several.Volume));
         var node = run.NodeId;
         if (!run.IsCluster && !run.LoadsNewCopy && (!run.IsRestore || !run.Settings.Command.IsEmpty))
         {
@@ -79,9 +79,9 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     /// <summary>Call it once all runs of the group are in the phase <see cref="BackupPhase.Stopping"/>.</summary>
     public ImmutableArray<Change> StopTasks()
     {
-        if (Members.Select(LossOf).FirstOrDefault(loss => loss is not null) is { } error)
+        if (Members.Select(CopyProblemOf).FirstOrDefault(problem => problem is not null) is { } error)
             return Fail(error);
-        if (ForeignHold(Members) is { } reason)
+        if (ConflictingHold(Members) is { } reason)
             return Wait(reason);
         Volume[] active = [.. Members.SelectMany(ActiveOf)];
         if (active.Any(copy => copy.Hold is not { StopsTasks: true }))
@@ -94,7 +94,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         var reachable = Array.FindAll(active, IsReachable);
         if (reachable.Any(copy => !copy.Hold!.IsBroken && !VolumeHolds.AreUsersStopped(state, copy)))
             return [];
-        var evictions = Suspensions.EndUsers(state, active, now);
+        var evictions = Suspensions.EvictUsers(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
             return evictions;
         if (run.LoadsNewCopy)
@@ -130,7 +130,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
         if (result.Note.Length > 0 && state.Level >= Formats.Version05)
             next = next with { Note = result.Note };
-        next = next.Warned(result.Warning);
+        next = next.WithWarning(result.Warning);
         if (result.Error.Length > 0)
             return AfterError(next, result.Error);
         var done = result.Bytes > 0 ? next with { BytesDone = result.Bytes, BytesTotal = result.Bytes } : next;
@@ -142,7 +142,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
                 Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
             BackupPhase.Saving when Members.Length > 1 => [Change.Update(done)],
             BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
-            BackupPhase.Restoring when run.CopiesFiles => LossOf(run) is { } loss ? Fail(loss) : BeginLoad(),
+            BackupPhase.Restoring when run.CopiesFiles => CopyProblemOf(run) is { } problem ? Fail(problem) : BeginLoad(),
             BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
             BackupPhase.Importing => EndRestore([done]),
             BackupPhase.Pruning => Release(BackupPhase.Succeeded, Members.Select(Pruned)),
@@ -154,7 +154,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
             var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
                 .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
-            return member.Warned(result.Warning) with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
+            return member.WithWarning(result.Warning) with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     /// </summary>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
         ? Release(BackupPhase.Succeeded,
-            Members.Select(m => m.Warned($"old snapshots were not removed: {error}") with { Error = "" }))
+            Members.Select(m => m.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
         : Release(BackupPhase.Failed, Members.Select(m => m with { Error = error }));
 
     private static VolumeHold HoldOf(BackupRun member) => new()
@@ -179,17 +179,17 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         _draft.Put(emptied with { Origin = run.Id });
         // The other runs of a group are in progress, so a member only repeats its step.
         return run.Group.Length > 0
-            ? Enter(run.Phase, [run.Warned(error).Warned(ReplacedWarning(run))])
-            : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).Warned(error)]);
+            ? Enter(run.Phase, [run.WithWarning(error).WithWarning(ReplacedWarning(run))])
+            : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).WithWarning(error)]);
     }
 
-    private ImmutableArray<Change> AdmitInMember()
+    private ImmutableArray<Change> AssignMember()
     {
         try
         {
             return Enter(BackupPhase.Preparing, [new MemberRun(state, run).Assign()]);
         }
-        catch (BackupRunException e)
+        catch (StorageException e)
         {
             return Fail(e.Message);
         }
@@ -247,7 +247,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
             prepared.Add(Prepare(member, history, catalog, warnings));
         return Enter(
             SnapshotNames.KindOf(run) == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
-            prepared.Select(member => member.Warned(string.Join("; ", warnings.Distinct()))));
+            prepared.Select(member => member.WithWarning(string.Join("; ", warnings.Distinct()))));
     }
 
     /// <summary>Sets the parent snapshot and the lineage of one volume's backup, and adds its warnings.</summary>
@@ -293,7 +293,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         {
             members = new RestoreChoice(state, run, history).Decide();
         }
-        catch (BackupRunException e)
+        catch (StorageException e)
         {
             return Fail(e.Message);
         }
@@ -345,7 +345,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     }
 
     /// <returns>why the copy that the run reads or fills is unusable; null if it is not</returns>
-    private string? LossOf(BackupRun member)
+    private string? CopyProblemOf(BackupRun member)
     {
         if (member.IsRestore)
             return TargetOf(member) is { } target && IsReachable(target)
@@ -366,14 +366,14 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
     private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
-    private string? ForeignHold(BackupRun[] members) => members
+    private string? ConflictingHold(BackupRun[] members) => members
         .SelectMany(member => CopiesOf(member).Where(copy => !IsHeldBy(copy, member)))
-        .Select(VolumeHolds.TextOf).FirstOrDefault(text => text is not null);
+        .Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null);
 
     private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> members)
     {
         if (phase == BackupPhase.Failed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
-            members = members.Select(member => member.Warned(
+            members = members.Select(member => member.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data"));
         if (phase == BackupPhase.Failed && run.IsRestore && state.Level >= Formats.Version05)
             members = members.Select(member => member with { FailedIn = run.Phase });

@@ -12,16 +12,16 @@ namespace Orchestrator.Control.Backups;
 internal static class ScratchServices
 {
     /// <returns>null if no task writes to the volume</returns>
-    public static ServiceTask? ModelFor(StateSnapshot state, string space, string volume) =>
-        BackupCatalog.ActiveCopies(state, space, volume) is [var copy] ? LoadReadiness.WriterOf(state, copy) : null;
+    public static ServiceTask? SourceTaskOf(StateSnapshot state, string ns, string volume) =>
+        BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] ? LoadReadiness.WriterOf(state, copy) : null;
 
     /// <returns>no changes if there is no task to copy the spec from</returns>
     public static ImmutableArray<Change> Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
-        if (ModelFor(state, run.Namespace, run.Source) is not { } model)
+        if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
             return [];
-        var (original, source) = (state.SpecOf(model), EngineNames.Of(run.Namespace, run.Source));
-        var replaced = VolumeMounts.Of(state, model).Where(item => item.Name == source)
+        var (original, source) = (state.SpecOf(sourceTask), EngineNames.Of(run.Namespace, run.Source));
+        var replaced = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == source)
             .Select(item => item.Mount.Source).ToHashSet();
         var spec = new ServiceSpec
         {
@@ -33,7 +33,7 @@ internal static class ScratchServices
         return Revisions.First(state.In(run.Namespace), new Service
         {
             Id = new ServiceId(run.Id), Meta = ObjectMeta.New(now), Spec = spec,
-            RegistryAuth = state.Service(model.ServiceId)!.RegistryAuth,
+            RegistryAuth = state.Service(sourceTask.ServiceId)!.RegistryAuth,
         });
 
         Mount Isolated(Mount mount)

@@ -3,20 +3,20 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The result of listing one volume's snapshots.</summary>
-internal sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
+public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
 /// <summary>
 /// Classifies the snapshots of volumes that were saved together. A set is the snapshots of one stop of the tasks, and
 /// a partner is another volume in it. Restore and retention share this definition of a good snapshot. Pure.
 /// </summary>
-internal sealed class SnapshotHistory
+public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, VolumeLineage> _lineages = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Volume, string? Set), ResticSnapshot> _bySet = [];
     private readonly HashSet<string> _failed = [];
 
-    public SnapshotHistory(StateSnapshot state, string space, IEnumerable<VolumeSnapshots> listings)
+    public SnapshotHistory(StateSnapshot state, string ns, IEnumerable<VolumeSnapshots> listings)
     {
         var catalog = new BackupCatalog(state);
         Owners = new BackupOwners(state.Cluster!);
@@ -24,12 +24,12 @@ internal sealed class SnapshotHistory
         {
             var (volume, snapshots) = (listing.Volume, listing.Result.Snapshots);
             _listings[volume] = listing;
-            _lineages[volume] = new VolumeLineage(state, catalog, space, volume, snapshots);
-            var failures = catalog.BackupsOf(space, volume).Where(run => run.Phase == BackupPhase.Failed).ToArray();
+            _lineages[volume] = new VolumeLineage(state, catalog, ns, volume, snapshots);
+            var failures = catalog.BackupsOf(ns, volume).Where(run => run.Phase == BackupPhase.Failed).ToArray();
             foreach (var snapshot in snapshots)
             {
                 _bySet[(volume, SnapshotNames.SetOf(snapshot))] = snapshot;
-                if (failures.Any(run => SnapshotNames.IsOf(snapshot, run)))
+                if (failures.Any(run => SnapshotNames.BelongsTo(snapshot, run)))
                     _failed.Add(snapshot.Id);
             }
         }
@@ -51,7 +51,7 @@ internal sealed class SnapshotHistory
         SnapshotNames.SetOf(snapshot) is { } set ? _bySet.GetValueOrDefault((partner, set)) : null;
 
     /// <returns>why the snapshot is not restored by default, to follow "snapshot ID"; null if it is good</returns>
-    public string? FlawOf(string volume, ResticSnapshot snapshot)
+    public string? DefectOf(string volume, ResticSnapshot snapshot)
     {
         if (_failed.Contains(snapshot.Id))
             return "is from a backup that failed";
@@ -78,7 +78,7 @@ internal sealed class SnapshotHistory
         if (_failed.Contains(snapshot.Id) || SnapshotNames.IsUndo(snapshot))
             return false;
         var partners = SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
-        return partners.All(partner => Match(snapshot, partner) is not null) && FlawOf(volume, snapshot) is not null;
+        return partners.All(partner => Match(snapshot, partner) is not null) && DefectOf(volume, snapshot) is not null;
     }
 
     /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>
@@ -90,5 +90,5 @@ internal sealed class SnapshotHistory
 
     /// <returns>the newest good snapshot, preferably of this cluster or its original; null if there is none</returns>
     public ResticSnapshot? DefaultOf(string volume) =>
-        SnapshotsOf(volume).OrderBy(Owners.RankOf).LastOrDefault(snapshot => FlawOf(volume, snapshot) is null);
+        SnapshotsOf(volume).OrderBy(Owners.RankOf).LastOrDefault(snapshot => DefectOf(volume, snapshot) is null);
 }

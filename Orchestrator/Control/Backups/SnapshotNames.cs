@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Backups;
 /// The host names, tags and file names of snapshots. Users rely on them with plain restic: never change one. A lineage
 /// is the ID of a volume's data. A set is the snapshots of one stop of the tasks, and partners are its other volumes.
 /// </summary>
-internal static class SnapshotNames
+public static class SnapshotNames
 {
     public const string Stop = "stop";
     public const string Live = "live";
@@ -29,14 +29,14 @@ internal static class SnapshotNames
     private const int LineageLength = 16;
 
     /// <summary>Only the host of a volume contains a slash, so no volume can reach the cluster's snapshots.</summary>
-    public static string HostOf(string space, string volume) =>
-        volume.Length == 0 ? "swarmnet-cluster" : $"{Namespaces.FromStored(space)}/{volume}";
+    public static string HostOf(string ns, string volume) =>
+        volume.Length == 0 ? "swarmnet-cluster" : $"{Namespaces.FromStored(ns)}/{volume}";
 
     public static string FileOf(BackupRun run) => run.IsCluster ? "cluster.bak" : "dump";
 
     /// <summary>Retention applies to these only, so a cluster never prunes the backups of another.</summary>
     public static ImmutableArray<string> OwnerTags(Cluster cluster) =>
-        [ResticSnapshot.Tag, ClusterPrefix + new BackupOwners(cluster).Own];
+        [ResticSnapshot.Tag, ClusterPrefix + new BackupOwners(cluster).CurrentId];
 
     /// <returns>the identity of the cluster that took the snapshot</returns>
     public static string? OwnerOf(ResticSnapshot snapshot) => ValuesOf(snapshot, ClusterPrefix).FirstOrDefault();
@@ -67,7 +67,7 @@ internal static class SnapshotNames
     }
 
     /// <summary>The run has saved the snapshot, or restores it. A run may know only a prefix of the id.</summary>
-    public static bool IsOf(ResticSnapshot snapshot, BackupRun run) =>
+    public static bool BelongsTo(ResticSnapshot snapshot, BackupRun run) =>
         run.Snapshot.Length > 0 && snapshot.Id.StartsWith(run.Snapshot, StringComparison.Ordinal);
 
     public static bool IsEmpty(ResticSnapshot snapshot) => snapshot.Tags.Contains(ResticSnapshot.EmptyTag);

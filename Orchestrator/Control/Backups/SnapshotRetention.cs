@@ -50,7 +50,7 @@ internal sealed class SnapshotRetention(
         var rules = rulesOf(volume) ?? new BackupRetention();
         var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
         // The good snapshots are counted separately, so that flawed ones cannot displace them.
-        var good = all.FindAll(snapshot => history.FlawOf(volume, snapshot) is null);
+        var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
         // Keep the newest snapshot of each replacement of the volume, which may have gained real data.
         var undecided = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);

@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>One request of a step. The executor adds the repository's secrets, and sets the result.</summary>
-internal sealed class StepCall(BackupRepository repository, ResticStreamRequest request)
+public sealed class StepCall(BackupRepository repository, ResticStreamRequest request)
 {
     public BackupRepository Repository { get; } = repository;
 
@@ -21,17 +21,17 @@ internal sealed class StepCall(BackupRepository repository, ResticStreamRequest 
 }
 
 /// <summary>The restic requests (the step) of a run's current phase. Pure; one instance for each attempt.</summary>
-internal sealed class StepPlan(StateSnapshot state, BackupRun run)
+public sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
-    public static readonly TimeSpan ListStallLimit = TimeSpan.FromSeconds(45);
+    public static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(45);
 
-    public static readonly TimeSpan StallLimit = TimeSpan.FromMinutes(15);
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>Bounds a request. The next backup removes more.</summary>
     private const int MaxForgotten = 500;
 
-    private static readonly TimeSpan StallLimitWhileStopped = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StoppedStallTimeout = TimeSpan.FromMinutes(2);
 
     private readonly BackupCatalog _catalog = new(state);
     private readonly BackupRun[] _members = RunGroups.MembersOf(state, run);
@@ -44,7 +44,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     public IReadOnlyList<VolumeSnapshots> Listings => _listings;
 
     /// <summary>The copy that the step reads or fills.</summary>
-    /// <exception cref="BackupRunException">the copy is no longer reserved for the run</exception>
+    /// <exception cref="StorageException">the copy is no longer reserved for the run</exception>
     public Volume Copy => run.Member is not null
         ? new MemberRun(state, run).RequireCopy()
         : HeldCopy(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
@@ -52,7 +52,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     private bool HasFailed => Result.Error.Length > 0;
 
     /// <summary>Lazy: each call must have its result before the next one is taken.</summary>
-    /// <exception cref="BackupRunException">the step cannot be executed</exception>
+    /// <exception cref="StorageException">the step cannot be executed</exception>
     public IEnumerable<StepCall> Calls() => (run.Phase switch
     {
         BackupPhase.Preparing when run.IsRestore => ListMembers(ResticOperation.List).Concat(ListPartners()),
@@ -64,7 +64,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     private ResticStreamRequest Request(ResticOperation operation, string volume) => new()
     {
         Operation = operation, RunId = run.Id, Host = SnapshotNames.HostOf(run.Namespace, volume),
-        StallLimit = operation is ResticOperation.List or ResticOperation.Prepare ? ListStallLimit : StallLimit,
+        StallLimit = operation is ResticOperation.List or ResticOperation.Prepare ? ListTimeout : StallTimeout,
     };
 
     private IEnumerable<StepCall> Transfer()
@@ -88,9 +88,9 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             Volume = copy is null || run.Member is not null ? null : VolumeReference.To(copy),
         };
         if (operation == ResticOperation.BackUpStopped)
-            request = request with { RereadSince = run.PrecopiedAt, StallLimit = StallLimitWhileStopped };
+            request = request with { RereadSince = run.PrecopiedAt, StallLimit = StoppedStallTimeout };
         else if (!run.IsRestore && copy is not null)
-            request = EmptiedData.WithCheck(request, _catalog, run, copy, state.Node(copy.NodeId));
+            request = DataLossCheck.AddTo(request, _catalog, run, copy, state.Node(copy.NodeId));
         else if (operation == ResticOperation.CopyVolume)
             request = request with { Source = VolumeReference.To(HeldCopy(item => item.IsActive)) };
         else if (run.IsCluster)
@@ -128,7 +128,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     private Volume HeldCopy(Func<Volume, bool> matches) => state.Volumes
         .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
         .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run) && matches(copy))
-        ?? throw BackupRunException.Conflict("the volume was replaced meanwhile");
+        ?? throw StorageException.Conflict("the volume was replaced meanwhile");
 
     /// <summary>Sequential, because two concurrent initializations would damage a repository.</summary>
     private IEnumerable<StepCall> ListMembers(ResticOperation operation)
@@ -140,7 +140,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             yield return call;
             var result = call.Result;
             if (run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0
-                && !result.Snapshots.Any(item => SnapshotNames.IsOf(item, run)))
+                && !result.Snapshots.Any(item => SnapshotNames.BelongsTo(item, run)))
             {
                 // A listing has only the newest snapshots.
                 var older = new StepCall(call.Repository, call.Request with { Snapshot = run.Snapshot });
@@ -158,12 +158,12 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         var partners = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
             .SelectMany(SnapshotNames.PartnersOf).Except(_listings.Select(listing => listing.Volume))
             .Take(RunGroups.MaxVolumes).ToArray();
-        var usual = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
+        var policyRepo = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
         foreach (var partner in partners)
         {
             // The request's repository overrides the policy's, also for other volumes with the same repository.
-            var own = _catalog.PolicyOf(run.Namespace, partner)?.Settings.Repository;
-            var repository = own is null || own.Location == usual?.Location ? run.Settings.Repository : own;
+            var partnerRepo = _catalog.PolicyOf(run.Namespace, partner)?.Settings.Repository;
+            var repository = partnerRepo is null || partnerRepo.Location == policyRepo?.Location ? run.Settings.Repository : partnerRepo;
             var call = new StepCall(repository, Request(ResticOperation.List, partner));
             yield return call;
             _listings.Add(new(partner, repository, call.Result));
@@ -173,7 +173,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     private IEnumerable<StepCall> Prune()
     {
         if (!_members.All(member => BackupPlanner.MayPrune(state, member)))
-            throw BackupRunException.Conflict("a restore is reading the repository");
+            throw StorageException.Conflict("a restore is reading the repository");
         if (_members.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
             foreach (var call in ListMembers(ResticOperation.List).Concat(ListPartners()))
                 yield return call;
@@ -189,7 +189,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             var removed = history.SnapshotsOf(member.Volume).Where(item => call.Request.Forget.Contains(item.Id));
             Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
             if (history.SnapshotsOf(member.Volume).Any(
-                item => SnapshotNames.IsOf(item, member) && history.LineageOf(member.Volume).IsEmptied(item)))
+                item => SnapshotNames.BelongsTo(item, member) && history.LineageOf(member.Volume).IsEmptied(item)))
                 Result = Result with { Warning = EmptiedWarning(member) };
         }
     }
@@ -204,7 +204,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         var request =
             Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
         // A node whose clock is behind does not date the new snapshot as the newest.
-        var expired = retention.Expired(member.Volume).Where(item => !SnapshotNames.IsOf(item, member));
+        var expired = retention.Expired(member.Volume).Where(item => !SnapshotNames.BelongsTo(item, member));
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxForgotten).Select(item => item.Id)] };

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Backups;
 /// an empty one. A lineage is an ID of the data that changes on replacement. Snapshot tags record it. The runs and the
 /// volume's copy are evidence only where tags are missing, as before version 0.4. Pure.
 /// </summary>
-internal sealed class VolumeLineage
+public sealed class VolumeLineage
 {
     private readonly BackupOwners _owners;
     private readonly Volume? _copy;
@@ -40,13 +40,13 @@ internal sealed class VolumeLineage
     /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
     private void MarkEmptied()
     {
-        var (hadFiles, hasRelated) = (false, _snapshots.Any(IsOwn));
+        var (hadFiles, hasRelated) = (false, _snapshots.Any(IsRelated));
         // An acceptance by an unrelated cluster, such as a restore rehearsal, does not apply to this cluster's data.
         foreach (var snapshot in _snapshots.Where(s => !IsReplaced(s)))
         {
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
-            else if (SnapshotNames.IsAccepted(snapshot) && (IsOwn(snapshot) || !hasRelated))
+            else if (SnapshotNames.IsAccepted(snapshot) && (IsRelated(snapshot) || !hasRelated))
                 hadFiles = false;
             else if (hadFiles)
                 _emptied.Add(snapshot.Id);
@@ -79,12 +79,12 @@ internal sealed class VolumeLineage
             ?? copy.Lineage;
     }
 
-    private bool IsOwn(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
+    private bool IsRelated(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
     /// <summary>Whether the copy still has the data of a snapshot without a lineage tag.</summary>
     private bool Continues(Volume copy, ResticSnapshot untagged)
     {
-        if (!IsOwn(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
+        if (!IsRelated(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
             return false;
         return _succeeded is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
     }
@@ -92,12 +92,12 @@ internal sealed class VolumeLineage
     private IEnumerable<ResticSnapshot> ReplacedWithoutTags()
     {
         var untagged = _snapshots.Where(s => !SnapshotNames.HasLineage(s)).ToList();
-        var warned = untagged.FindAll(s => _succeeded.Any(run => !run.IsRestore && SnapshotNames.IsOf(s, run)
+        var warned = untagged.FindAll(s => _succeeded.Any(run => !run.IsRestore && SnapshotNames.BelongsTo(s, run)
             && ReleasedTexts.FoundReplacedVolume(run)));
         List<ResticSnapshot> found = [.. warned];
         // The runs cover only the newest snapshots of the replacement.
         if (warned.Count > 0 && _copy is { Origin: "" } && _succeeded[^1].Lineage != _copy.Lineage)
-            found.AddRange(untagged.Where(s => IsOwn(s) && s.Time > _copy.Meta.CreatedAt));
+            found.AddRange(untagged.Where(s => IsRelated(s) && s.Time > _copy.Meta.CreatedAt));
         // A later backup or restore has named the last accepted snapshot, which outlasts the runs.
         foreach (var later in _snapshots.DistinctBy(SnapshotNames.ReplacedLineageOf))
             found.AddRange(Between(SnapshotNames.ReplacedLineageOf(later), later.Time));

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Backups;
 /// Finds siblings: the volumes that the same task writes to. Specs count as well as tasks, so the result holds at zero
 /// replicas and for volumes that do not exist. Names have no namespace prefix. Pure.
 /// </summary>
-internal sealed partial class VolumeSiblings(StateSnapshot state, string ns)
+public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
 {
     private readonly BackupCatalog _catalog = new(state);
 
@@ -21,7 +21,7 @@ internal sealed partial class VolumeSiblings(StateSnapshot state, string ns)
 
     /// <summary>The other volumes that those specs mount with it, read-only ones included.</summary>
     public IEnumerable<string> MountedWith(string volume) => SlotsOf(volume).SelectMany(slot => slot.Mounts)
-        .Select(mount => EngineNames.Plain(mount.Name)).Except([volume]);
+        .Select(mount => EngineNames.DisplayName(mount.Name)).Except([volume]);
 
     /// <summary>The other local volumes of the tasks that write to this one.</summary>
     public IEnumerable<string> Of(string volume)
@@ -46,7 +46,7 @@ internal sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     }
 
     /// <summary>The other volumes that a backup of this copy saves in the same stop.</summary>
-    public List<string> SavedWith(Volume copy) => Connected(copy.PlainName, name =>
+    public List<string> SavedWith(Volume copy) => Connected(copy.DisplayName, name =>
         _catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
         && BackupCatalog.ActiveCopies(state, ns, name) is [{ IsCreated: true } other]
         && other.NodeId == copy.NodeId);
@@ -61,13 +61,13 @@ internal sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         // A volume that was reset or removed has no slots.
         var last = _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
         var ofLastSet = last is null ? [] : RunGroups.MembersOf(state, last);
-        return ofSlots.Select(copy => copy.PlainName).Union(ofLastSet.Select(run => run.Volume))
+        return ofSlots.Select(copy => copy.DisplayName).Union(ofLastSet.Select(run => run.Volume))
             .Where(other => !SlotsOf(other).Any());
     }
 
     private static string[] WritableNames(ImmutableArray<VolumeMount> mounts) => mounts
         .Where(entry => !entry.Mount.ReadOnly && VolumeMounts.IsLocal(entry.Mount))
-        .Select(entry => EngineNames.Plain(entry.Name)).ToArray();
+        .Select(entry => EngineNames.DisplayName(entry.Name)).ToArray();
 
     /// <summary>The slots that mount the volume, found by trying each slot number that its name suggests.</summary>
     private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsOf(string volume)

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Certificates;
 
 /// <summary>Decides where the certificate of a host comes from. Pure.</summary>
-internal static class CertificateSources
+public static class CertificateSources
 {
     public static CertificateSource Of(StateSnapshot state, Service service, string host) =>
         Of(state, service.Spec, host);
@@ -15,10 +15,10 @@ internal static class CertificateSources
     public static AcmeSettings SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Acme).GetValueOrDefault(AcmeSettings.OnlyKey) ?? AcmeSettings.Default;
 
-    /// <param name="space">the namespace in its stored form</param>
+    /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why the host must not be sent to the directory, or null</returns>
-    public static string? AcmeRefusal(AcmeSettings settings, string host, string space) =>
-        DnsRefusal(settings, host, space) ?? (IsRefusedByCa(settings, host)
+    public static string? AcmeRefusal(AcmeSettings settings, string host, string ns) =>
+        DnsRefusal(settings, host, ns) ?? (IsRefusedByCa(settings, host)
             ? $"Let's Encrypt issues no certificate for the private or reserved name {host}: use --domain-tls auto, "
                 + "or choose your own CA with 'swarmnet certificate settings --acme-directory URL'"
             : null);
@@ -27,16 +27,16 @@ internal static class CertificateSources
     /// A namespace that a DNS domain does not allow cannot use HTTP-01 there either: all namespaces share an account,
     /// and the CA reuses its validations.
     /// </summary>
-    /// <param name="space">the namespace in its stored form</param>
+    /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why the namespace may neither order nor serve an ACME certificate for the host, or null</returns>
-    public static string? DnsRefusal(AcmeSettings settings, string host, string space)
+    public static string? DnsRefusal(AcmeSettings settings, string host, string ns)
     {
         if (settings.DnsDomainOf(host) is not { } domain)
             return DomainName.IsWildcard(host) ? WildcardProblem(host) : null;
-        if (domain.AllowedNamespaces.Contains(space) || domain.AllowedNamespaces.Contains(Namespaces.All))
+        if (domain.AllowedNamespaces.Contains(ns) || domain.AllowedNamespaces.Contains(Namespaces.All))
             return null;
-        return $"namespace {Namespaces.FromStored(space)} may not order certificates in the domain {domain.Name}: "
-            + $"ask an administrator to add namespace={Namespaces.FromStored(space)} to the domain's --acme-dns-add, "
+        return $"namespace {Namespaces.FromStored(ns)} may not order certificates in the domain {domain.Name}: "
+            + $"ask an administrator to add namespace={Namespaces.FromStored(ns)} to the domain's --acme-dns-add, "
             + "or provide a certificate with --domain-certificate SECRET";
     }
 
@@ -78,7 +78,7 @@ internal static class CertificateSources
             TlsMode.Internal => CertificateSource.Internal,
             TlsMode.Acme => CertificateSource.Acme,
             TlsMode.Auto =>
-                OwnCertificates.Covers(state, spec, host) ? CertificateSource.Secret : DefaultOf(settings, host),
+                UserCertificates.Covers(state, spec, host) ? CertificateSource.Secret : DefaultOf(settings, host),
         };
 
     private static CertificateSource DefaultOf(AcmeSettings settings, string host)

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Certificates;
 
-internal enum CertificateState
+public enum CertificateState
 {
     /// <summary>There is no certificate from the desired source yet, and no attempt has failed.</summary>
     Pending,
@@ -25,7 +25,7 @@ internal enum CertificateState
 }
 
 /// <summary>The public information about a host's certificate.</summary>
-internal sealed record CertificateStatus(string Host, CertificateState State)
+public sealed record CertificateStatus(string Host, CertificateState State)
 {
     public CertificateSource Source { get; init; }
 
@@ -42,7 +42,7 @@ internal sealed record CertificateStatus(string Host, CertificateState State)
 }
 
 /// <summary>The status of certificates for the API, <c>explain</c>, <c>doctor</c> and metrics. Pure.</summary>
-internal static class CertificateStatuses
+public static class CertificateStatuses
 {
     private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
 
@@ -86,8 +86,8 @@ internal static class CertificateStatuses
             return CertificateState.Pending;
         if (current.Origin == AcmeSettings.LetsEncryptStaging)
             return CertificateState.Staging;
-        var left = current.NotAfter - now;
-        return left < ExpiryWarning && left < (current.NotAfter - current.NotBefore) / 6
+        var remaining = current.NotAfter - now;
+        return remaining < ExpiryWarning && remaining < (current.NotAfter - current.NotBefore) / 6
             ? CertificateState.Expiring
             : CertificateState.Valid;
     }

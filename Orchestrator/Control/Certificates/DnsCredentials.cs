@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Control.Certificates;
 
 /// <summary>The environment variables of a DNS provider, from a secret with one NAME=VALUE per line. Pure.</summary>
-internal sealed partial class DnsCredentials
+public sealed partial class DnsCredentials
 {
     private const int MaxBytes = 64 * 1024;
 

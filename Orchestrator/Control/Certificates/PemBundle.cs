@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Orchestrator.Control.Certificates;
 
 /// <summary>The certificates and private keys of a PEM file, in any order.</summary>
-internal sealed record PemBundle(ImmutableArray<PemCertificate> Certificates, ImmutableArray<PemKey> Keys)
+public sealed record PemBundle(ImmutableArray<PemCertificate> Certificates, ImmutableArray<PemKey> Keys)
 {
     public const int MaxBytes = 64 * 1024;
 
@@ -30,7 +30,7 @@ internal sealed record PemBundle(ImmutableArray<PemCertificate> Certificates, Im
                 + "or 'openssl pkcs12 -nodes -in FILE'");
         try
         {
-            return ParseText(SavedText.Decode(data));
+            return ParseText(TextFile.Decode(data));
         }
         catch (FormatException e)
         {
@@ -103,7 +103,7 @@ internal sealed record PemBundle(ImmutableArray<PemCertificate> Certificates, Im
 
 /// <param name="Pem">PKCS #8</param>
 /// <param name="PublicKey">comparable with <see cref="PemCertificate.PublicKey"/></param>
-internal sealed record PemKey(string Pem, string PublicKey)
+public sealed record PemKey(string Pem, string PublicKey)
 {
     public static PemKey Of(AsymmetricAlgorithm key) =>
         new(key.ExportPkcs8PrivateKeyPem(), Convert.ToBase64String(key.ExportSubjectPublicKeyInfo()));
@@ -111,7 +111,7 @@ internal sealed record PemKey(string Pem, string PublicKey)
     public override string ToString() => "private key";
 }
 
-internal sealed record PemCertificate
+public sealed record PemCertificate
 {
     public required string Pem { get; init; }
 

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Certificates;
 /// The certificates that nodes receive. The leader copies those of every source into
 /// <see cref="StoredKinds.Certificates"/>, so the result depends only on the service and its hosts' rows. Pure.
 /// </summary>
-internal static class ServedCertificates
+public static class ServedCertificates
 {
     public static ImmutableArray<ServedCertificate> Of(StateSnapshot state, Service service)
     {

@@ -4,11 +4,11 @@ namespace Orchestrator.Control.Containers;
 
 /// <summary>A container as its engine lists it.</summary>
 /// <param name="RecordId">the <see cref="StandaloneContainer.Id"/> in its label; empty without one</param>
-internal sealed record ObservedContainer(
+public sealed record ObservedContainer(
     string Id, string RecordId, string Name, bool IsActive, ImmutableArray<PortConfig> BoundPorts);
 
 /// <summary>Corrects the records of standalone containers from what their engine reports. Pure.</summary>
-internal static class StandaloneRecords
+public static class StandaloneRecords
 {
     /// <summary>After this time, a reservation without a container was abandoned by its manager.</summary>
     public static readonly TimeSpan ReservationLifetime = TimeSpan.FromMinutes(2);

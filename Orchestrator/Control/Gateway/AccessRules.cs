@@ -8,10 +8,10 @@ internal static class AccessRules
     private static readonly ServiceOption[] Rules =
         [GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
-    private static readonly ServiceOption[] OfForwardAuth = [RouteOptions.AuthHeaders, RouteOptions.SignIn];
+    private static readonly ServiceOption[] ForwardAuthOptions = [RouteOptions.AuthHeaders, RouteOptions.SignIn];
 
     /// <summary>Adds the rules that were removed since the earlier spec. A changed rule keeps its new value.</summary>
-    public static ServiceSpec Hold(ServiceSpec spec, ServiceSpec earlier) =>
+    public static ServiceSpec KeepRemoved(ServiceSpec spec, ServiceSpec earlier) =>
         Merge(spec, earlier, prefersEarlier: false);
 
     /// <summary>Restores the rules that were removed or changed since the earlier spec. An added rule stays.</summary>
@@ -26,7 +26,7 @@ internal static class AccessRules
         {
             var merged = Merge(spec, earlier, option, prefersEarlier);
             if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec))
-                merged = OfForwardAuth.Aggregate(merged, (next, other) => Merge(next, earlier, other, prefersEarlier));
+                merged = ForwardAuthOptions.Aggregate(merged, (next, other) => Merge(next, earlier, other, prefersEarlier));
             spec = merged;
         }
         return spec;

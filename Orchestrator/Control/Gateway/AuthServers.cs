@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Gateway;
 /// Resolves the forward authentication server of a service, its "user". A proxy can reach every task, and passes a
 /// denial's body to the client, so the limits of namespaces and allow-lists are enforced here. Pure.
 /// </summary>
-internal static class AuthServers
+public static class AuthServers
 {
     private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, Link>> LinksByServer = [];
 
@@ -45,7 +45,7 @@ internal static class AuthServers
             var (server, problem) = Resolve(state, user, address);
             if (server is null)
                 return problem;
-            if (!state.Unscoped.TasksOf(server.Service).Values.Any(task => task.Status.Serves))
+            if (!state.Unscoped.TasksOf(server.Service).Values.Any(task => task.Status.IsServing))
                 return $"service {address.Name} has no ready task";
         }
         return null;

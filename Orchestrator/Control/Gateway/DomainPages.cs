@@ -5,7 +5,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>The configs with error and maintenance pages. A name always means the current version. Pure.</summary>
-internal static class DomainPages
+public static class DomainPages
 {
     /// <summary>Every node keeps them in memory.</summary>
     private const int MaxConfigs = 10;

@@ -12,25 +12,25 @@ internal static class DomainRollback
 {
     /// <param name="tasks">the revision whose tasks are restored</param>
     /// <param name="merged">the current spec with the template of that revision</param>
-    public static ServiceSpec Fit(StateSnapshot state, ServiceRevision tasks, ServiceSpec merged)
+    public static ServiceSpec Adjust(StateSnapshot state, ServiceRevision tasks, ServiceSpec merged)
     {
-        if (!merged.Labels.Keys.Any(label => GatewayRules.Owns(label) || IsPolicy(label)))
+        if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsPolicy(label)))
             return merged;
         var template = TemplateIdentity.Canonical(tasks.Spec);
         var last = state.RevisionsOf(tasks.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
         var routed = ServedSpecs.LastOf(state, tasks.ServiceId, tasks.Number);
-        var fitted = WithPorts(merged, routed);
-        if (GatewayOptions.Domains.IsSet(fitted) && state.Service(tasks.ServiceId) is { } service)
-            fitted = EarlierPaths.WithPrefixes(EarlierPaths.WithRoutes(state, service, fitted, routed), routed);
-        fitted = AccessRules.Restore(fitted, routed);
-        if (!CanBeServed(state, fitted, last))
-            fitted = With(merged, last, GatewayRules.DependsOnProxy);
-        if (CanBeEnforced(state, fitted))
-            return fitted;
-        fitted = With(fitted, last, IsPolicy);
+        var adjusted = WithPorts(merged, routed);
+        if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(tasks.ServiceId) is { } service)
+            adjusted = EarlierPaths.WithPrefixes(EarlierPaths.WithRoutes(state, service, adjusted, routed), routed);
+        adjusted = AccessRules.Restore(adjusted, routed);
+        if (!CanBeServed(state, adjusted, last))
+            adjusted = WithLabels(merged, last, GatewayRules.DependsOnProxy);
+        if (CanBeEnforced(state, adjusted))
+            return adjusted;
+        adjusted = WithLabels(adjusted, last, IsPolicy);
         // The earlier policy may have had a network only through a domain.
-        return CanBeEnforced(state, fitted) ? fitted : With(fitted, last, GatewayRules.DependsOnProxy);
+        return CanBeEnforced(state, adjusted) ? adjusted : WithLabels(adjusted, last, GatewayRules.DependsOnProxy);
     }
 
     /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
@@ -39,10 +39,10 @@ internal static class DomainRollback
         var domains = GatewayOptions.Domains;
         var hasDomains = domains.IsSet(last) && domains.IsSet(spec);
         if (hasDomains || (HttpOptions.Ports.IsSet(last) && HttpOptions.Ports.IsSet(spec)))
-            spec = With(spec, last, label => label == HttpOptions.Ports.Label);
+            spec = WithLabels(spec, last, label => label == HttpOptions.Ports.Label);
         if (!hasDomains)
             return spec;
-        spec = With(spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
+        spec = WithLabels(spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
         var items = RouteOptions.Scoped.Of(spec).RemoveAll(IsBackendTls);
         if (items.Length < RouteOptions.Scoped.Of(spec).Length || RouteOptions.Scoped.Of(last).Any(IsBackendTls))
             spec = ScopedOptions.WithItems(spec, items.Concat(RouteOptions.Scoped.Of(last).Where(IsBackendTls)));
@@ -53,7 +53,7 @@ internal static class DomainRollback
         if (restored.SequenceEqual(routes))
             return spec;
         return restored.SequenceEqual(ItemsOf(last))
-            ? With(spec, last, label => label == domains.Label)
+            ? WithLabels(spec, last, label => label == domains.Label)
             : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
 
         string[] ItemsOf(ServiceSpec source) => OptionTypes.SplitItems(domains.TextIn(source)!, allowsCommas: false);
@@ -83,7 +83,7 @@ internal static class DomainRollback
     private static bool IsPolicy(string label) =>
         ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);
 
-    private static ServiceSpec With(ServiceSpec spec, ServiceSpec source, Func<string, bool> isRestored) => spec with
+    private static ServiceSpec WithLabels(ServiceSpec spec, ServiceSpec source, Func<string, bool> isRestored) => spec with
     {
         Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(isRestored))
             .SetItems(source.Labels.Where(label => isRestored(label.Key))),

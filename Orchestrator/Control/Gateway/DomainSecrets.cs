@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>The secrets that domains name. Unlike those of tasks, they always mean the current version. Pure.</summary>
-internal static class DomainSecrets
+public static class DomainSecrets
 {
     /// <summary>Includes the configs of <see cref="DomainPages"/>.</summary>
     public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec)

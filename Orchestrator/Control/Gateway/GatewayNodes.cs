@@ -4,10 +4,10 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>The nodes that serve domains. Pure.</summary>
-internal static class GatewayNodes
+public static class GatewayNodes
 {
     public static bool Includes(this GatewayPlacement gateway, Node node) =>
-        gateway.Constraints.All(text => ParsedConstraints.Parse(text)?.Holds(node) == true);
+        gateway.Constraints.All(text => ParsedConstraints.Parse(text)?.Matches(node) == true);
 
     /// <summary>An agent before version 0.4 would take ports 80 and 443 whatever the placement is.</summary>
     public static bool IsSupportedBy(this GatewayPlacement gateway, Node node) =>

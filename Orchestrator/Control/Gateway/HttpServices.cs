@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Derives the proxy's view of a service from its options. Pure.</summary>
-internal static class HttpServices
+public static class HttpServices
 {
     /// <returns>null if no proxy sends requests to the service</returns>
     public static HttpService? Of(StateSnapshot state, Service service)
@@ -49,11 +49,11 @@ internal static class HttpServices
     ];
 
     /// <returns>the text of the secret's current version, or null if there is none or it is not text</returns>
-    public static string? SecretText(StateSnapshot state, string space, string name)
+    public static string? SecretText(StateSnapshot state, string ns, string name)
     {
         try
         {
-            return state.In(space).SecretNamed(name) is { } secret ? SavedText.Decode(secret.Data.Span) : null;
+            return state.In(ns).SecretNamed(name) is { } secret ? TextFile.Decode(secret.Data.Span) : null;
         }
         catch (FormatException)
         {

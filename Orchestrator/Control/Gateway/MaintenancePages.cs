@@ -3,18 +3,18 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Keeps a manually set maintenance page through deployments and their rollbacks. Pure.</summary>
-internal static class MaintenancePages
+public static class MaintenancePages
 {
     /// <summary>The scopes with a page; empty text for the whole service.</summary>
     public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Scoped.Of(spec).Where(IsPage)
         .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
 
     /// <summary>The next <see cref="Service.ManualMaintenance"/>.</summary>
-    /// <param name="isByHand">neither a deployment nor a rollback makes the change</param>
-    public static ImmutableArray<string> ManualAfter(Service old, ServiceSpec next, bool isByHand) =>
+    /// <param name="isManual">neither a deployment nor a rollback makes the change</param>
+    public static ImmutableArray<string> ManualAfter(Service old, ServiceSpec next, bool isManual) =>
     [
         .. ScopesOf(next).Where(scope =>
-            old.ManualMaintenance.Contains(scope) || (isByHand && !ScopesOf(old.Spec).Contains(scope))),
+            old.ManualMaintenance.Contains(scope) || (isManual && !ScopesOf(old.Spec).Contains(scope))),
     ];
 
     /// <summary>Adds the service's manual pages to a spec that has none in their scopes.</summary>

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Gateway;
 /// Finds the services that an update, drain, move or backup interrupts, so that proxies queue their requests. A service
 /// that has crashed may not return soon, so its requests fail at once. Pure.
 /// </summary>
-internal static class PlannedOutages
+public static class PlannedOutages
 {
     public static bool Interrupts(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
         task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && IsExpected(state, service, task)));
@@ -22,7 +22,7 @@ internal static class PlannedOutages
     public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingSuccessor(task)
             && task.Status.State != TaskState.Running && IsExpected(state, service, task)
-            && (!IsUnplaceable(task) || service.UpdateStatus is { IsUnderWay: true }));
+            && (!IsUnplaceable(task) || service.UpdateStatus is { IsInProgress: true }));
 
     /// <summary>Whether a change of a task can change the results above.</summary>
     public static bool Differ(ServiceTask before, ServiceTask after) =>
@@ -36,7 +36,7 @@ internal static class PlannedOutages
     private static bool IsSuspendedOrResumed(ServiceTask task) =>
         task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()
         && (task.Suspension is not null
-            || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.Serves)));
+            || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.IsServing)));
 
     /// <summary>A planned successor is due at its creation; a restart is due after its predecessor's end.</summary>
     private static bool IsStartingSuccessor(ServiceTask task) =>
@@ -50,6 +50,6 @@ internal static class PlannedOutages
             return GatewayOptions.Domains.IsSet(service.Spec);
         if (successor.NodeId is null && state.Task(successor.Restart!.Replaces) is { } predecessor)
             return !NodeFitness.IsLost(state, predecessor);
-        return !Restarts.IsLast(state, successor);
+        return !Restarts.IsFinal(state, successor);
     }
 }

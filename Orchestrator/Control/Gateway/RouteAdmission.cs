@@ -5,27 +5,27 @@ namespace Orchestrator.Control.Gateway;
 
 /// <param name="IsConflict">another object has what the service needs</param>
 /// <param name="Owner">the name of the conflicting service; null unless it is in the same namespace</param>
-internal sealed record RouteRefusal(string Message, bool IsConflict = false, string? Owner = null);
+public sealed record RouteRefusal(string Message, bool IsConflict = false, string? Owner = null);
 
 /// <summary>Decides whether a service may have its domains and HTTP options. Pure.</summary>
-internal static class RouteAdmission
+public static class RouteAdmission
 {
     /// <summary>Browsers stop after about 20 redirects.</summary>
     private const int MaxRedirects = 10;
 
-    /// <param name="wanted">the new or updated service, with resolved networks and secrets</param>
-    public static RouteRefusal? Check(StateSnapshot state, Service wanted)
+    /// <param name="service">the new or updated service, with resolved networks and secrets</param>
+    public static RouteRefusal? Check(StateSnapshot state, Service service)
     {
-        var (spec, old) = (wanted.Spec, state.Unscoped.Service(wanted.Id));
+        var (spec, old) = (service.Spec, state.Unscoped.Service(service.Id));
         if ((GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
             ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec)
-            ?? DomainProblem(state, wanted, old)) is { } problem)
+            ?? DomainProblem(state, service, old)) is { } problem)
             return new(problem);
         var gateway = GatewayPorts.PlacementOf(state);
         if (GatewayOptions.Domains.IsSet(spec) && !RouteIndex.HasRoutes(state)
             && GatewayNodes.HostPortConflict(state, gateway, state.Nodes.Values) is { } taken)
             return new(taken, IsConflict: true);
-        return RouteIndex.IsAffected(old, wanted, gateway) ? CheckRoutes(state, wanted) : null;
+        return RouteIndex.IsAffected(old, service, gateway) ? CheckRoutes(state, service) : null;
     }
 
     /// <summary>Checks a stored service: version 0.2 and earlier stored these labels without validation.</summary>
@@ -39,7 +39,7 @@ internal static class RouteAdmission
         && state.NetworksOf(spec).IsEmpty
             ? "--domain and --http-port require an overlay network, because the proxy cannot reach tasks on the "
                 + "networks of other drivers: add one with --network"
-            : OwnPortProblem(state, spec);
+            : PortProblem(state, spec);
 
     /// <returns>why the gateway cannot move there, or null</returns>
     public static string? PlacementConflict(StateSnapshot state, GatewayPlacement gateway)
@@ -53,12 +53,12 @@ internal static class RouteAdmission
             + "the published port first, or choose another port";
     }
 
-    private static string? DomainProblem(StateSnapshot state, Service wanted, Service? old) =>
-        GatewayOptions.Domains.IsSet(wanted.Spec)
-            ? DomainPages.Problem(state, wanted.Spec, old?.Spec) ?? AuthServers.Refusal(state, wanted, old)
+    private static string? DomainProblem(StateSnapshot state, Service service, Service? old) =>
+        GatewayOptions.Domains.IsSet(service.Spec)
+            ? DomainPages.Problem(state, service.Spec, old?.Spec) ?? AuthServers.Refusal(state, service, old)
             : null;
 
-    private static string? OwnPortProblem(StateSnapshot state, ServiceSpec spec)
+    private static string? PortProblem(StateSnapshot state, ServiceSpec spec)
     {
         if (!GatewayOptions.Domains.IsSet(spec))
             return null;
@@ -67,24 +67,24 @@ internal static class RouteAdmission
             + "the published port, and set --domain-port to its target";
     }
 
-    private static RouteRefusal? CheckRoutes(StateSnapshot state, Service wanted)
+    private static RouteRefusal? CheckRoutes(StateSnapshot state, Service service)
     {
         // Such a wildcard would block all other namespaces from every name directly under that top-level domain.
-        if (wanted.Namespace.Length > 0 && GatewayOptions.RoutesOf(wanted.Spec)
+        if (service.Namespace.Length > 0 && GatewayOptions.RoutesOf(service.Spec)
             .FirstOrDefault(route => route.Host.Split('.') is ["*", _]) is { } broad)
             return new($"the wildcard {broad.Host} covers a whole top-level domain, which only the namespace "
-                + $"{Namespaces.Default} may do: use a wildcard such as *.{wanted.Namespace}{broad.Host[1..]}");
+                + $"{Namespaces.Default} may do: use a wildcard such as *.{service.Namespace}{broad.Host[1..]}");
         var index = RouteIndex.Of(state);
-        if (index.ConflictOf(wanted, GatewayPorts.PlacementOf(state)) is { } conflict)
-            return Describe(state, wanted, conflict);
-        return LoopOf(index, wanted) is { } loop ? new(loop) : null;
+        if (index.ConflictOf(service, GatewayPorts.PlacementOf(state)) is { } conflict)
+            return Describe(state, service, conflict);
+        return LoopOf(index, service) is { } loop ? new(loop) : null;
     }
 
-    private static RouteRefusal Describe(StateSnapshot state, Service wanted, RouteConflict conflict)
+    private static RouteRefusal Describe(StateSnapshot state, Service service, RouteConflict conflict)
     {
         var other = conflict.Other as Service;
-        var name = other is not null && other.Namespace == wanted.Namespace ? other.Spec.Name : null;
-        var owner = name is not null ? $"service {name}" : DescribeForeign(state, wanted, conflict);
+        var name = other is not null && other.Namespace == service.Namespace ? other.Spec.Name : null;
+        var owner = name is not null ? $"service {name}" : DescribeForeign(state, service, conflict);
         var gateway = GatewayPorts.PlacementOf(state);
         var (nodes, alternative) = gateway.Constraints.IsEmpty
             ? ("every node", "move the gateway to other ports or nodes (see swarmnet gateway update --help)")
@@ -101,30 +101,30 @@ internal static class RouteAdmission
             RouteConflictKind.PortPublished => $"domains need ports {gateway.HttpPort} and {gateway.HttpsPort} of "
                 + $"{nodes}, but {owner} publishes port {GatewayPorts.CollisionOf(conflict.Other, gateway)}: give it a "
                 + $"domain or another port instead, or {alternative}",
-            RouteConflictKind.PortOfGateway => $"port '{GatewayPorts.CollisionOf(wanted, gateway)}' is already in use "
+            RouteConflictKind.PortOfGateway => $"port '{GatewayPorts.CollisionOf(service, gateway)}' is already in use "
                 + $"by the gateway, because {owner} has a domain: use --domain instead, publish another port, or "
                 + alternative,
         }, IsConflict: true, name);
     }
 
     /// <summary>Only a service of the default namespace learns the name of a conflicting container.</summary>
-    private static string DescribeForeign(StateSnapshot state, Service wanted, RouteConflict conflict)
+    private static string DescribeForeign(StateSnapshot state, Service service, RouteConflict conflict)
     {
         if (conflict.Other is not StandaloneContainer container)
             return "a service of another namespace";
-        return wanted.Namespace.Length > 0
+        return service.Namespace.Length > 0
             ? "a standalone container"
             : $"container {container.Name} on node {state.Node(container.NodeId)?.Description.Hostname}";
     }
 
     /// <summary>Follows each redirect as a request for <c>/</c> would, also through other services.</summary>
-    private static string? LoopOf(RouteIndex index, Service wanted)
+    private static string? LoopOf(RouteIndex index, Service service)
     {
-        if (!GatewayOptions.Redirects.IsSet(wanted.Spec))
+        if (!GatewayOptions.Redirects.IsSet(service.Spec))
             return null;
-        var rootRoutes = GatewayOptions.RoutesOf(wanted.Spec).Where(route => route.Path.Length == 0)
+        var rootRoutes = GatewayOptions.RoutesOf(service.Spec).Where(route => route.Path.Length == 0)
             .ToDictionary(route => route.Host, StringComparer.Ordinal);
-        foreach (var start in GatewayOptions.RoutesOf(wanted.Spec).Where(route => route.RedirectTo.Length > 0))
+        foreach (var start in GatewayOptions.RoutesOf(service.Spec).Where(route => route.RedirectTo.Length > 0))
         {
             List<HttpRoute> chain = [start];
             for (var next = Match(start.RedirectTo); next is { RedirectTo.Length: > 0 }; next = Match(next.RedirectTo))
@@ -141,7 +141,7 @@ internal static class RouteAdmission
             Exact(host) ?? (host.Split('.', 2) is [_, var parent] ? Exact($"*.{parent}") : null);
 
         HttpRoute? Exact(string host) => rootRoutes.GetValueOrDefault(host)
-            ?? (index.OwnerOf(host, "") is { } other && other.Id != wanted.Id
+            ?? (index.OwnerOf(host, "") is { } other && other.Id != service.Id
                 ? GatewayOptions.RoutesOf(other.Spec).First(route => route.Host == host && route.Path.Length == 0)
                 : null);
     }

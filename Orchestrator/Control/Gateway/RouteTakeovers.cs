@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Gateway;
 /// takeover, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and the old one still serves it
 /// from <see cref="Service.FormerRoutes"/>. A route's name is its host and path. Pure.
 /// </summary>
-internal static class RouteTakeovers
+public static class RouteTakeovers
 {
     /// <summary>Frees the routes of a service that is to be pruned, so that another service can use them.</summary>
     public static IEnumerable<Change> Release(StateSnapshot state, Service service, DateTimeOffset now)
@@ -96,7 +96,7 @@ internal static class RouteTakeovers
         var labels = spec.Labels.RemoveRange(OptionsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
         var earlier = spec with { Labels = labels };
         return GatewayOptions.Domains.IsSet(spec)
-            ? AccessRules.Hold(WithRoutes(spec, [.. routes, .. former]), earlier)
+            ? AccessRules.KeepRemoved(WithRoutes(spec, [.. routes, .. former]), earlier)
             : WithRoutes(earlier, former);
     }
 
@@ -121,7 +121,7 @@ internal static class RouteTakeovers
     }
 
     /// <summary>For a service whose tasks are ready, and which has pending routes.</summary>
-    public static RolloutStatus StatusOf(ServiceRollout rollout, DateTimeOffset now)
+    internal static RolloutStatus StatusOf(ServiceRollout rollout, DateTimeOffset now)
     {
         var route = rollout.Service.PendingRoutes[0];
         if (Listens(rollout))
@@ -152,7 +152,7 @@ internal static class RouteTakeovers
 
     /// <summary>A program without a health check counts as running before it listens.</summary>
     private static bool Listens(ServiceRollout rollout) =>
-        rollout.Tasks.TrueForAll(task => !task.Status.Serves || task.Status.Detected is { Listening.IsEmpty: false });
+        rollout.Tasks.TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
     /// <summary>A service without domains of its own also serves its former routes that have no owner.</summary>
     private static IEnumerable<HttpRoute> FormerRoutesOf(StateSnapshot state, Service service) =>
@@ -182,7 +182,7 @@ internal static class RouteTakeovers
     }
 
     private static int InferredPortOf(StateSnapshot state, Service old) => state.TasksOf(old.Id).Values
-        .Where(task => task.Status.Serves).Select(task => TargetPorts.Of(state, old, task))
+        .Where(task => task.Status.IsServing).Select(task => TargetPorts.Of(state, old, task))
         .FirstOrDefault(port => port > 0, TargetPorts.Declared(old.Spec));
 
     private static IEnumerable<string> NamesOf(ServiceSpec spec) =>
@@ -197,10 +197,10 @@ internal static class RouteTakeovers
     public static ServiceSpec WithRoutes(ServiceSpec spec, IEnumerable<HttpRoute> routes)
     {
         var labels = spec.Labels.Remove(GatewayOptions.Domains.Label).Remove(GatewayOptions.Redirects.Label);
-        foreach (var same in routes.GroupBy(route => route.RedirectTo.Length > 0))
+        foreach (var group in routes.GroupBy(route => route.RedirectTo.Length > 0))
             labels = labels.Add(
-                same.Key ? GatewayOptions.Redirects.Label : GatewayOptions.Domains.Label,
-                string.Join(',', same.Select(ItemOf)));
+                group.Key ? GatewayOptions.Redirects.Label : GatewayOptions.Domains.Label,
+                string.Join(',', group.Select(ItemOf)));
         return ScopedOptions.WithItems(spec with { Labels = labels }, RouteOptions.Scoped.Of(spec));
 
         static string ItemOf(HttpRoute route) => route switch

@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>The gateway's options for the tasks that run, which may be older than the spec. Pure.</summary>
-internal static class ServedSpecs
+public static class ServedSpecs
 {
     /// <summary>The service with the routes that it serves now, and the access rules of all its tasks.</summary>
     public static Service Of(StateSnapshot state, Service service)
@@ -15,7 +15,7 @@ internal static class ServedSpecs
             foreach (var revision in EarlierRevisions(state, service))
             {
                 var earlier = LastOf(state, service.Id, revision);
-                spec = AccessRules.Hold(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
+                spec = AccessRules.KeepRemoved(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
                 if (revision == service.UpdateStatus?.From && !ServesCurrentVersion(state, service))
                     spec = EarlierPaths.WithPrefixes(spec, earlier);
             }
@@ -35,7 +35,7 @@ internal static class ServedSpecs
     }
 
     private static bool ServesCurrentVersion(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
-        .Any(task => task.Revision == service.TemplateRevision && task.Status.Serves);
+        .Any(task => task.Revision == service.TemplateRevision && task.Status.IsServing);
 
     /// <summary>Requests that are queued during an unfinished update may still reach the version before it.</summary>
     private static IEnumerable<ulong> EarlierRevisions(StateSnapshot state, Service service)

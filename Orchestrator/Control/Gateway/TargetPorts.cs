@@ -6,7 +6,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Infers the port of a task that receives the requests for domains without <c>=PORT</c>. Pure.</summary>
-internal static class TargetPorts
+public static class TargetPorts
 {
     /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
     private static readonly ConditionalWeakTable<SortedMap<ServiceTask>, ILookup<ulong, int>> ListeningByRevision = [];
@@ -31,7 +31,7 @@ internal static class TargetPorts
 
     /// <summary>A task whose port is cached does not wait for the detection.</summary>
     public static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) =>
-        state.Service(task.ServiceId) is { } service && Remembered(state, service, task.Revision) > 0
+        state.Service(task.ServiceId) is { } service && CachedPort(state, service, task.Revision) > 0
             ? PortDetection.Observed
             : DetectionOf(state.Service(task.ServiceId), task.Revision);
 
@@ -46,16 +46,16 @@ internal static class TargetPorts
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
     public static ImmutableArray<int> Expected(StateSnapshot state, Service service)
     {
-        var port = Remembered(state, service, service.TemplateRevision);
+        var port = CachedPort(state, service, service.TemplateRevision);
         return port > 0 ? AllDeclared(service.Spec).Add(port) : AllDeclared(service.Spec);
     }
 
     /// <summary>Saved when scaling to zero, so that a queued request need not wait for the detection.</summary>
     /// <returns>null unless the port is known only from the sockets of the current tasks</returns>
-    public static RememberedPort? ToRemember(StateSnapshot state, Service service) =>
+    public static RememberedPort? PortToCache(StateSnapshot state, Service service) =>
     (
         from task in state.TasksOf(service.Id).Values
-        where task.Revision == service.TemplateRevision && task.Status is { Serves: true, Detected.Exposed: 0 }
+        where task.Revision == service.TemplateRevision && task.Status is { IsServing: true, Detected.Exposed: 0 }
         let port = Detected(state, task)
         where port > 0 && NeedsDetection(service.Spec)
         select new RememberedPort { Revision = task.Revision, Port = port }).FirstOrDefault();
@@ -82,7 +82,7 @@ internal static class TargetPorts
             var declared = Declared(service.Spec);
             if (declared > 0)
                 return declared;
-            return task.Status.Detected is null ? Remembered(state, service, task.Revision) : Detected(state, task);
+            return task.Status.Detected is null ? CachedPort(state, service, task.Revision) : Detected(state, task);
         }
         var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
         int[] candidates =
@@ -148,7 +148,7 @@ internal static class TargetPorts
             .Distinct().Order()
             .ToLookup(pair => pair.Revision, pair => pair.Port))[task.Revision];
 
-    private static int Remembered(StateSnapshot state, Service service, ulong revision) =>
+    private static int CachedPort(StateSnapshot state, Service service, ulong revision) =>
         state.AutoscalerOf(service.Id)?.Port is { } known && known.Revision == revision && NeedsDetection(service.Spec)
             ? known.Port
             : 0;

@@ -7,7 +7,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Chooses the <see cref="Assignment.Trial"/>: how long a new version must stay ready.</summary>
-internal static class UpdateTrials
+public static class UpdateTrials
 {
     /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
     private static readonly ConditionalWeakTable<SortedMap<ServiceTask>, HashSet<ulong>> ServingRevisions = [];
@@ -28,7 +28,7 @@ internal static class UpdateTrials
         var serving = ServingRevisions.GetValue(state.TasksOf(service.Id), static tasks =>
         [
             .. tasks.Values
-                .Where(t => t.Desired <= TaskState.Complete && t.Status is { Serves: true, IsOnTrial: false })
+                .Where(t => t.Desired <= TaskState.Complete && t.Status is { IsServing: true, IsOnTrial: false })
                 .Select(t => t.Revision),
         ]);
         var isWaived = serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null;

@@ -9,7 +9,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Control.Images;
 
-internal sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
+public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 {
     public string Tag => PushedReference.TagOf(Name);
 
@@ -17,7 +17,7 @@ internal sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 }
 
 /// <summary>Which pushed images the cluster has and needs, according to the nodes' descriptions. Pure.</summary>
-internal static class ImageCatalog
+public static class ImageCatalog
 {
     private const string OlderNode = "the node runs an older version of swarmnet";
 
@@ -78,7 +78,7 @@ internal static class ImageCatalog
         : null;
 
     /// <summary>A node that was down during a push still reports the earlier version under the tag.</summary>
-    public static ImageCopy? Latest(StateSnapshot state, IEnumerable<ImageCopy> ofOneTag) => ofOneTag
+    public static ImageCopy? Latest(StateSnapshot state, IEnumerable<ImageCopy> copies) => copies
         .Where(copy => copy.Image.TaggedAt > 0).OrderByDescending(copy => copy.Image.TaggedAt)
         .FirstOrDefault(copy => TagSignature.IsValid(state.Cluster, copy.Image));
 
@@ -134,7 +134,7 @@ internal static class ImageCatalog
             if (!PushedReference.TryParse(image, out var name) || copies[name.Digest].Of(image).Any())
                 continue;
             var target = state.Nodes.Values.FirstOrDefault(
-                node => node.TakesTasks && SkipReason(node) is null && PlacementFit.Allows(node, service.Spec));
+                node => node.IsSchedulable && SkipReason(node) is null && PlacementFit.Allows(node, service.Spec));
             if (target is not null)
                 yield return (target.Id, image);
         }
@@ -167,7 +167,7 @@ internal static class ImageCatalog
                 || copies[name.Digest].Of(image).DistinctBy(copy => copy.Node.Id).ToList() is not [var only]
                 || !only.Node.IsReady)
                 continue;
-            var target = state.Nodes.Values.FirstOrDefault(node => node.Id != only.Node.Id && node.TakesTasks
+            var target = state.Nodes.Values.FirstOrDefault(node => node.Id != only.Node.Id && node.IsSchedulable
                 && SkipReason(node, only.Platform) is null && PlacementFit.Allows(node, spec)
                 && !node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure));
             if (target is not null)
@@ -205,11 +205,11 @@ internal static class ImageCatalog
     /// <returns>null if the node can receive an image of that platform</returns>
     public static string? SkipReason(Node node, ImagePlatform image)
     {
-        var (wanted, actual) = (new Platform { Os = image.Os, Architecture = image.Condition ?? "" },
+        var (required, actual) = (new Platform { Os = image.Os, Architecture = image.NodeArchitecture ?? "" },
             node.Description.Platform);
         if (SkipReason(node) is { } reason)
             return reason;
-        if (!Platforms.MatchAny([wanted], actual))
+        if (!Platforms.MatchAny([required], actual))
             return $"the image is for {image.Os}/{image.Architecture}, but the node is "
                 + $"{actual.Os}/{Platforms.Normalize(actual.Architecture)}";
         return node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var full)

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Images;
 
 /// <summary>The nodes that may supply a <see cref="PeerImage"/>. Pure.</summary>
 /// <param name="Reason">the message to report if there are none</param>
-internal sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
+public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 {
     public static PeerSources For(StateSnapshot state, Node target, Service service, string image, DateTimeOffset now)
     {
@@ -39,7 +39,7 @@ internal sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 
     /// <summary>The target of a volume move fetches the images before it has a task.</summary>
     private static bool IsMovingTo(StateSnapshot state, Node target, Service service, DateTimeOffset now) =>
-        MoveRecords.AllIn(state).Where(move => !move.IsOver && move.Target == target.Id)
+        MoveRecords.AllIn(state).Where(move => !move.IsFinished && move.Target == target.Id)
             .SelectMany(move => new MoveGroup(state, MoveRecords.CopiesOn(state, move, move.Source), now).Services)
             .Any(moved => moved.Id == service.Id);
 

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Images;
 /// No service needs a pushed image between its push and its first deployment, and no registry can replace it. A prune
 /// therefore lets the deployments in progress store their services first, and keeps what arrives meanwhile. Pure.
 /// </summary>
-internal static class PruneDelay
+public static class PruneDelay
 {
     private static readonly TimeSpan DeploymentTime = TimeSpan.FromSeconds(10);
 

@@ -7,7 +7,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Images;
 
 /// <summary>Chooses the registry credentials of a service. Pure.</summary>
-internal static class PullCredentials
+public static class PullCredentials
 {
     /// <summary>Pull secrets are parsed for each task that is assigned.</summary>
     private const int MaxSecretBytes = 64 * 1024;
@@ -51,7 +51,7 @@ internal static class PullCredentials
             return null;
         try
         {
-            var config = JsonNode.Parse(SavedText.Decode(secret.Data.Span)) as JsonObject;
+            var config = JsonNode.Parse(TextFile.Decode(secret.Data.Span)) as JsonObject;
             // The older format, .dockercfg, has the logins at the top level.
             return RegistryLogins.Find(config?["auths"] ?? config, RegistryLogins.ServerOf(name.Registry));
         }

@@ -7,7 +7,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Jobs;
 
 /// <summary>The runs of a job: when they begin, how they end, and how long they are kept. Pure.</summary>
-internal static class JobRuns
+public static class JobRuns
 {
     /// <summary>A run that is overdue by more than this was missed: there was no leader at its time.</summary>
     private static readonly TimeSpan MaxLateness = TimeSpan.FromMinutes(1);
@@ -60,11 +60,11 @@ internal static class JobRuns
     private static bool HaveSameWork(ServiceSpec old, ServiceSpec spec) =>
         TemplateIdentity.AreEquivalent(Comparable(old), Comparable(spec));
 
-    private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.Without(
+    private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.WithoutVersions(
         spec with { Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(ProbeOptions.IsProbeLabel)) });
 
     /// <returns>the active run that blocks a requested rerun, or null</returns>
-    public static JobRun? InTheWay(Service old, ServiceSpec spec) =>
+    public static JobRun? BlockingRun(Service old, ServiceSpec spec) =>
         IsForced(old, spec) && ServiceOptions.Schedule.Of(spec).Length > 0
         && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Forbid
             ? old.Job?.Runs.FirstOrDefault(run => run.IsOpen)
@@ -74,7 +74,7 @@ internal static class JobRuns
         spec.Template.ForceUpdate != old.Spec.Template.ForceUpdate;
 
     /// <returns>the changes to the service; empty if its runs are unchanged</returns>
-    public static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
+    internal static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
     {
         var (spec, job) = (service.Spec, service.Job ?? new JobStatus());
         var next = job with
@@ -86,7 +86,7 @@ internal static class JobRuns
         else if (ServiceOptions.Schedule.Of(spec).Length == 0 && HasOutlivedTtl(plan, spec, next)
                  && !IsAwaited(plan, service))
             return [Change.Delete(service)];
-        next = next with { Runs = Kept(plan, spec, next.Runs, history < 0 ? MaxRuns : Math.Max(1, history)) };
+        next = next with { Runs = Retained(plan, spec, next.Runs, history < 0 ? MaxRuns : Math.Max(1, history)) };
         return next.Runs.SequenceEqual(job.Runs) && next.ScheduledUpTo == job.ScheduledUpTo
             ? []
             : [Change.Update(service with { Meta = service.Meta.Touched(plan.Now), Job = next })];
@@ -99,7 +99,7 @@ internal static class JobRuns
     /// <summary>A deployment needs the outcome. Removing a failed job would release the updates it blocks.</summary>
     private static bool IsAwaited(TaskPlan plan, Service job)
     {
-        if (DeploymentLifecycle.Await(plan.State, job))
+        if (DeploymentLifecycle.IsAwaited(plan.State, job))
         {
             plan.WakeAt(plan.Now + OneShots.Poll);
             return true;
@@ -149,23 +149,23 @@ internal static class JobRuns
     /// <summary>Derives the run's outcome from its tasks.</summary>
     private static JobRun Evaluate(TaskPlan plan, Service service, JobRun run)
     {
-        var tasks = plan.Wanted.Where(task => task.Run == run.Number).ToArray();
+        var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
         var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
-        var failures = failed.Count(TaskEnds.Counts)
+        var failures = failed.Count(TaskEnds.CountsAsFailure)
             + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
             return Ended(
                 JobOutcome.Failed,
                 $"{failures} tasks failed, exceeding the backoff limit of {limit}{LastError(failed)}");
-        var done = plan.Done.Count(slot => slot.Run == run.Number);
-        var lost = failed.Count(task => Restarts.IsLast(plan.State, task));
+        var done = plan.CompletedSlots.Count(slot => slot.Run == run.Number);
+        var lost = failed.Count(task => Restarts.IsFinal(plan.State, task));
         var isFinished = service.Spec.Mode.Kind == ModeKind.GlobalJob
-            ? Coverage.HasRunFinished(plan, service.Id, run)
+            ? GlobalTasks.HasRunFinished(plan, service.Id, run)
             : (ulong)(done + lost) >= service.Spec.Mode.TotalCompletions;
         if (!isFinished)
         {
             var last = service.Job!.LastRun;
-            if (run.Number == last || !StalledRuns.Is(plan, run))
+            if (run.Number == last || !StalledRuns.IsStalled(plan, run))
                 return run;
             return failures == 0
                 ? Ended(JobOutcome.Stopped, $"replaced by run {last}")
@@ -180,12 +180,12 @@ internal static class JobRuns
     }
 
     private static string LastError(ServiceTask[] failed) =>
-        failed.MaxBy(task => task.Meta.UpdatedAt) is { Status.Error: { Length: > 0 } why }
-            ? $"; last error: {why}"
+        failed.MaxBy(task => task.Meta.UpdatedAt) is { Status.Error: { Length: > 0 } error }
+            ? $"; last error: {error}"
             : "";
 
     /// <summary>The active runs and the most recent finished ones.</summary>
-    private static ImmutableArray<JobRun> Kept(
+    private static ImmutableArray<JobRun> Retained(
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
         var ended = runs.Count(run => !run.IsOpen);
@@ -199,11 +199,11 @@ internal static class JobRuns
     }
 
     /// <summary>Also schedules a wake-up for a future moment.</summary>
-    private static bool IsFuture(TaskPlan plan, DateTimeOffset moment)
+    private static bool IsFuture(TaskPlan plan, DateTimeOffset time)
     {
-        if (moment <= plan.Now)
+        if (time <= plan.Now)
             return false;
-        plan.WakeAt(moment);
+        plan.WakeAt(time);
         return true;
     }
 }

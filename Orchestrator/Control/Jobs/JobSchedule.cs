@@ -111,8 +111,8 @@ public sealed class JobSchedule
         && fields[DayField][0] is not ('*' or '?') && fields[WeekdayField][0] is not ('*' or '?');
 
     /// <returns>null if there is no future occurrence, as for February 30</returns>
-    public DateTimeOffset? NextAfter(DateTimeOffset moment) =>
-        _expressions.Min(expression => expression.GetNextOccurrence(moment, _zone));
+    public DateTimeOffset? NextAfter(DateTimeOffset time) =>
+        _expressions.Min(expression => expression.GetNextOccurrence(time, _zone));
 
     /// <returns>the last occurrence in (<paramref name="from"/>, <paramref name="to"/>], or null</returns>
     public DateTimeOffset? LastBetween(DateTimeOffset from, DateTimeOffset to)

@@ -17,7 +17,7 @@ internal static class JobTasks
         Scaling.StopDuplicates(plan, progress);
         foreach (var run in job.Runs.Where(run => IsActive(service, run)))
             if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
-                Coverage.Apply(plan, service.Id, run.Number, run.Template);
+                GlobalTasks.Apply(plan, service.Id, run.Number, run.Template);
             else
                 Fill(plan, service.Spec.Mode, run);
         Replacement.Apply(plan, progress);
@@ -32,7 +32,7 @@ internal static class JobTasks
     {
         if (task.Desired > TaskState.Complete || task.Status.State == TaskState.Complete)
             return;
-        if (plan.Done.Contains(task.Place))
+        if (plan.CompletedSlots.Contains(task.SlotKey))
         {
             plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has completed the slot
             return;
@@ -44,7 +44,7 @@ internal static class JobTasks
         else if (task.NodeId is null && task.Revision != run.Template && !task.Status.State.IsTerminal())
         {
             plan.TryStop(task, StopCause.RunEnded); // pending with an outdated template
-            plan.Create(task.Place, run.Template, task.Restart);
+            plan.Create(task.SlotKey, run.Template, task.Restart);
         }
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob
             && (ulong)task.Slot > service.Spec.Mode.TotalCompletions)
@@ -53,12 +53,12 @@ internal static class JobTasks
 
     private static void Fill(TaskPlan plan, ServiceMode mode, JobRun run)
     {
-        var own = plan.Wanted.Where(task => task.Run == run.Number).ToArray();
-        var slots = own.Select(task => task.Slot)
-            .Concat(plan.Done.Where(done => done.Run == run.Number).Select(done => done.Number)).ToHashSet();
-        var left = (int)Math.Min(mode.AtOnce, Scaling.MostAtOnce) - own.Count(task => !task.Status.State.IsTerminal());
+        var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
+        var slots = tasks.Select(task => task.Slot)
+            .Concat(plan.CompletedSlots.Where(done => done.Run == run.Number).Select(done => done.Number)).ToHashSet();
+        var capacity = (int)Math.Min(mode.Concurrency, Scaling.MaxNewTasks) - tasks.Count(task => !task.Status.State.IsTerminal());
         var free = Enumerable.Range(1, (int)Math.Min(mode.TotalCompletions, int.MaxValue))
-            .Where(slot => !slots.Contains(slot)).Take(left);
+            .Where(slot => !slots.Contains(slot)).Take(capacity);
         Replacement.Fill(plan, free.Select(slot => new TaskSlot(run.Number, slot, null)), run.Template);
     }
 }

@@ -11,10 +11,10 @@ namespace Orchestrator.Control.Jobs;
 /// files and networks, but none of its names, ports, routes and probes. Pure.
 /// </summary>
 /// <param name="Warning">about the data that the command shares with the service; null if it shares none</param>
-internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
+public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 {
     /// <summary>A restarted task that has run for less time may still be in a crash loop.</summary>
-    private static readonly TimeSpan Stable = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MinUptime = TimeSpan.FromSeconds(10);
 
     private static readonly ServiceOption[] KeptOptions =
     [
@@ -30,9 +30,9 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     /// <summary>Other writers of its data wait while this job has a task.</summary>
     public bool IsExclusive => Spec.Labels.ContainsKey(OneOffLabels.Exclusive);
 
-    /// <param name="model">the task whose slot and node are used; null if the service has none</param>
+    /// <param name="sourceTask">the task whose slot and node are used; null if the service has none</param>
     public static OneOffPlan For(
-        StateSnapshot state, Service source, ServiceTask? model, string name, NodeId manager, DateTimeOffset now)
+        StateSnapshot state, Service source, ServiceTask? sourceTask, string name, NodeId manager, DateTimeOffset now)
     {
         var (original, template) = (source.Spec, source.Spec.Template);
         var spec = new ServiceSpec
@@ -42,12 +42,12 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             Labels = LabelsOf(original).Add(OneOffLabels.Source, source.Key).Add(OneOffLabels.Manager, manager.Value),
             Template = new TaskTemplate
             {
-                Container = ContainerOf(source, model), LogDriver = template.LogDriver,
+                Container = ContainerOf(source, sourceTask), LogDriver = template.LogDriver,
                 Restart = new() { Condition = RestartCondition.None },
                 // The node may lack the capacity for a second reservation.
                 Resources = new() { Limits = template.Resources?.Limits },
                 Networks = [.. template.Networks.Select(network => network with { Aliases = [] })],
-                Placement = PlacementOf(state, source, model),
+                Placement = PlacementOf(state, source, sourceTask),
             },
         };
         return WithSharedData(state, spec, source, now);
@@ -104,7 +104,7 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         WritableMounts.Of(spec.Template).Where(mount => MountSources.IsData(mount.Source));
 
     private static bool IsUp(ServiceTask task, DateTimeOffset now) =>
-        task.Restart is not { Failures: > 0 } || now - task.RunningSince >= Stable;
+        task.Restart is not { Failures: > 0 } || now - task.RunningSince >= MinUptime;
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec source)
     {
@@ -118,12 +118,12 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     }
 
     /// <summary>Drops the host name, which is a DNS name, and the labels, by which Traefik would route.</summary>
-    private static ContainerSpec ContainerOf(Service source, ServiceTask? model)
+    private static ContainerSpec ContainerOf(Service source, ServiceTask? sourceTask)
     {
         var context = new TemplateContext
         {
             ServiceId = source.Id, ServiceName = source.Spec.Name, ServiceLabels = source.Spec.Labels,
-            Namespace = source.Namespace, Slot = model?.Slot ?? 1,
+            Namespace = source.Namespace, Slot = sourceTask?.Slot ?? 1,
         };
         var container = source.Spec.Template.Container with
         {
@@ -143,18 +143,18 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return ContainerTemplates.HasAction(expanded) ? text : expanded;
     }
 
-    private static Placement PlacementOf(StateSnapshot state, Service service, ServiceTask? model)
+    private static Placement PlacementOf(StateSnapshot state, Service service, ServiceTask? sourceTask)
     {
         var source = service.Spec;
         var placement = (source.Template.Placement ?? new()) with { MaxReplicasPerNode = 0 };
         // The scheduler follows a bound volume, also when it moves. It finds neither host paths nor per-node copies.
-        if (VolumeMounts.Of(source, service.Id, model?.Slot ?? 1)
+        if (VolumeMounts.Of(source, service.Id, sourceTask?.Slot ?? 1)
             .Any(mount => CurrentCopies.Of(state, mount.Name) is [{ IsBound: true }]))
             return placement;
-        var usesModel = model is { Desired: <= TaskState.Complete }
+        var usesTaskNode = sourceTask is { Desired: <= TaskState.Complete }
             ? source.Template.HasMounts()
             : PathHomes.HostPathsOf(source).Any();
-        var node = PathHomes.Of(state, source)?.NodeId ?? (usesModel ? model?.NodeId : null);
+        var node = PathHomes.Of(state, source)?.NodeId ?? (usesTaskNode ? sourceTask?.NodeId : null);
         return node is null ? placement : placement with { Constraints = [$"node.id=={node}"] };
     }
 }

@@ -11,28 +11,28 @@ internal static class StalledRuns
     /// <summary>
     /// A task waits, and the others wait too or are retries. Tasks that fail alternately may never all wait at once.
     /// </summary>
-    public static bool Is(TaskPlan plan, JobRun run)
+    public static bool IsStalled(TaskPlan plan, JobRun run)
     {
         var tasks = Unfinished(plan, run);
-        return tasks.Exists(task => Waits(plan, task))
-            && tasks.TrueForAll(task => task.Restart is { Failed: > 0 } || Waits(plan, task));
+        return tasks.Exists(task => IsWaiting(plan, task))
+            && tasks.TrueForAll(task => task.Restart is { Failed: > 0 } || IsWaiting(plan, task));
     }
 
     /// <summary>All of its unfinished tasks wait, so a new run overlaps with nothing.</summary>
     public static bool IsIdle(TaskPlan plan, JobRun run) =>
-        Unfinished(plan, run) is { Count: > 0 } tasks && tasks.TrueForAll(task => Waits(plan, task));
+        Unfinished(plan, run) is { Count: > 0 } tasks && tasks.TrueForAll(task => IsWaiting(plan, task));
 
     private static List<ServiceTask> Unfinished(TaskPlan plan, JobRun run) =>
-        [.. plan.Wanted.Where(task => task.Run == run.Number && !Restarts.IsLast(plan.State, task))];
+        [.. plan.Active.Where(task => task.Run == run.Number && !Restarts.IsFinal(plan.State, task))];
 
     /// <summary>The task waits for a retry, a dependency or a node.</summary>
-    private static bool Waits(TaskPlan plan, ServiceTask task) => task switch
+    private static bool IsWaiting(TaskPlan plan, ServiceTask task) => task switch
     {
         { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true,
         { Desired: TaskState.Ready } when task.Restart is { Failed: > 0 } || plan.WaitsFor is not null => true,
         // A batch that is partly done may only wait for the resources that the newer run holds.
         { NodeId: null, Status.Error.Length: > 0 } =>
-            task.OnlyNode is not null || !plan.Done.Any(slot => slot.Run == task.Run),
+            task.PinnedNode is not null || !plan.CompletedSlots.Any(slot => slot.Run == task.Run),
         _ => false,
     };
 }

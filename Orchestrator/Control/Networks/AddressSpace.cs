@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Networks;
 /// A network's assignable addresses of one family, as a ring. Excludes the first and last address of each subnet,
 /// the gateway, and reserved addresses.
 /// </summary>
-internal sealed class AddressSpace
+public sealed class AddressSpace
 {
     private readonly AddressBlock _subnet;
     private readonly (UInt128 First, UInt128 Last)[] _ranges;
@@ -13,13 +13,13 @@ internal sealed class AddressSpace
     private readonly UInt128 _length;
 
     /// <summary>Addresses within the ranges that are never assigned.</summary>
-    private readonly HashSet<UInt128> _withheld;
+    private readonly HashSet<UInt128> _excluded;
 
     /// <param name="range">the assignable part of the subnet, possibly all of it</param>
-    /// <param name="withheld">the gateway and reserved addresses</param>
+    /// <param name="excluded">the gateway and reserved addresses</param>
     /// <param name="extra">subnets that follow in the ring</param>
     public AddressSpace(
-        AddressBlock subnet, AddressBlock range, IEnumerable<UInt128> withheld, IEnumerable<AddressBlock> extra)
+        AddressBlock subnet, AddressBlock range, IEnumerable<UInt128> excluded, IEnumerable<AddressBlock> extra)
     {
         _subnet = subnet;
         _ranges =
@@ -29,8 +29,8 @@ internal sealed class AddressSpace
         ];
         foreach (var (first, last) in _ranges)
             _length += last < first ? 0 : last - first + 1;
-        _withheld = [.. withheld.Where(IsInRange)];
-        Count = _length - (UInt128)_withheld.Count;
+        _excluded = [.. excluded.Where(IsInRange)];
+        Count = _length - (UInt128)_excluded.Count;
     }
 
     /// <summary>The number of assignable addresses, including those in use.</summary>
@@ -40,50 +40,50 @@ internal sealed class AddressSpace
     public static AddressSpace Of(SwarmNetwork network) => Of(network, network.Subnet, network.Gateway);
 
     /// <summary>Null for a network without IPv6.</summary>
-    public static AddressSpace? Of6(SwarmNetwork network) =>
+    public static AddressSpace? OfIpv6(SwarmNetwork network) =>
         network.Subnet6.Length == 0 ? null : Of(network, network.Subnet6, network.Gateway6);
 
     /// <summary>The address at this position in the ring, wrapping around at the end.</summary>
-    public UInt128 At(UInt128 place)
+    public UInt128 At(UInt128 position)
     {
-        place %= _length;
-        var at = 0;
-        for (; place > _ranges[at].Last - _ranges[at].First; at++)
-            place -= _ranges[at].Last - _ranges[at].First + 1;
-        return SkipWithheld(_ranges[at].First + place);
+        position %= _length;
+        var i = 0;
+        for (; position > _ranges[i].Last - _ranges[i].First; i++)
+            position -= _ranges[i].Last - _ranges[i].First + 1;
+        return SkipExcluded(_ranges[i].First + position);
     }
 
-    public UInt128 After(UInt128 address) => SkipWithheld(Next(address));
+    public UInt128 After(UInt128 address) => SkipExcluded(Next(address));
 
     /// <summary>The address at this offset in the subnet if it is assignable, otherwise another one.</summary>
-    public UInt128 Numbered(UInt128 number) =>
-        IsInRange(unchecked(_subnet.First + number)) ? SkipWithheld(_subnet.First + number) : At(number);
+    public UInt128 AtOffset(UInt128 offset) =>
+        IsInRange(unchecked(_subnet.First + offset)) ? SkipExcluded(_subnet.First + offset) : At(offset);
 
-    public UInt128 NumberOf(UInt128 address) => unchecked(address - _subnet.First);
+    public UInt128 OffsetOf(UInt128 address) => unchecked(address - _subnet.First);
 
     public string TextOf(UInt128 address) => _subnet.TextOf(address);
 
     /// <summary>The first address at or after this one that is not excluded.</summary>
-    private UInt128 SkipWithheld(UInt128 address)
+    private UInt128 SkipExcluded(UInt128 address)
     {
-        for (var tries = _withheld.Count; tries > 0 && _withheld.Contains(address); tries--)
+        for (var tries = _excluded.Count; tries > 0 && _excluded.Contains(address); tries--)
             address = Next(address);
         return address;
     }
 
     private UInt128 Next(UInt128 address)
     {
-        var at = RangeOf(address);
-        return at >= 0 && address < _ranges[at].Last ? address + 1 : _ranges[(at + 1) % _ranges.Length].First;
+        var i = RangeOf(address);
+        return i >= 0 && address < _ranges[i].Last ? address + 1 : _ranges[(i + 1) % _ranges.Length].First;
     }
 
     private bool IsInRange(UInt128 address) => RangeOf(address) >= 0;
 
     private int RangeOf(UInt128 address)
     {
-        for (var at = 0; at < _ranges.Length; at++)
-            if (address >= _ranges[at].First && address <= _ranges[at].Last)
-                return at;
+        for (var i = 0; i < _ranges.Length; i++)
+            if (address >= _ranges[i].First && address <= _ranges[i].Last)
+                return i;
         return -1;
     }
 

@@ -16,22 +16,22 @@ public static class FreeAddress
         NetworkAddress? taken = null)
     {
         address = null;
-        var space = AddressSpace.Of(network);
-        if (FirstFree(space, space.At(StableHash.Of(owner))) is not { } free)
+        var ipv4 = AddressSpace.Of(network);
+        if (FirstFree(ipv4, ipv4.At(StableHash.Of(owner))) is not { } free)
             return false;
-        var found = new NetworkAddress { Network = network.Id, Address = space.TextOf(free) };
-        if (AddressSpace.Of6(network) is { } space6)
+        var found = new NetworkAddress { Network = network.Id, Address = ipv4.TextOf(free) };
+        if (AddressSpace.OfIpv6(network) is { } ipv6)
         {
-            if (FirstFree(space6, space6.Numbered(space.NumberOf(free))) is not { } free6)
+            if (FirstFree(ipv6, ipv6.AtOffset(ipv4.OffsetOf(free))) is not { } free6)
                 return false;
-            found = found with { Address6 = space6.TextOf(free6) };
+            found = found with { Address6 = ipv6.TextOf(free6) };
         }
         address = found;
         return true;
 
         UInt128? FirstFree(AddressSpace pool, UInt128 next)
         {
-            for (var left = pool.Count; left > 0; left--, next = pool.After(next))
+            for (var remaining = pool.Count; remaining > 0; remaining--, next = pool.After(next))
                 if (IsFree(pool.TextOf(next)))
                     return next;
             return null;

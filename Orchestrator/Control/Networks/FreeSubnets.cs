@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Chooses IPv4 subnets that no network has, and if possible no node has a route to. Pure.</summary>
-internal sealed class FreeSubnets
+public sealed class FreeSubnets
 {
     /// <summary>Used instead of the default pool when the hosts route all that is left of it.</summary>
     private static readonly ImmutableArray<AddressBlock> SparePools =

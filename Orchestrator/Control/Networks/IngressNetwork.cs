@@ -13,12 +13,12 @@ public sealed record IngressNetwork(SwarmNetwork Network, Cluster Cluster)
     public static IngressNetwork New(
         StateSnapshot state, Cluster cluster, NetworkId id, DateTimeOffset now, Node? firstNode = null)
     {
-        var wanted = new SwarmNetwork
+        var requested = new SwarmNetwork
         {
             Id = id, Meta = ObjectMeta.New(now), Spec = new NetworkSpec { Name = Name, Ingress = true },
         };
         IEnumerable<Node> nodes = firstNode is null ? state.Nodes.Values : [firstNode];
-        var isAllocated = Subnets.TryAllocate(state, cluster, nodes, wanted, out var network, out var problem);
+        var isAllocated = Subnets.TryAllocate(state, cluster, nodes, requested, out var network, out var problem);
         Invariant.Require(isAllocated, $"validated pools have space for the first network, but {problem}");
         return new IngressNetwork(network!, cluster with { LastNetwork = network!.Number });
     }

@@ -6,7 +6,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Derives a service's <see cref="NetworkPolicy"/> from its options. Pure.</summary>
-internal static class NetworkPolicies
+public static class NetworkPolicies
 {
     /// <returns>null if the service has neither an allow-list nor a bandwidth limit</returns>
     public static NetworkPolicy? Of(StateSnapshot state, Service service)
@@ -45,11 +45,11 @@ internal static class NetworkPolicies
     {
         if (name.IsNone || name.IsAnyone)
             return [];
-        var space = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
+        var ns = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
         return name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)
-            && Named(state.Unscoped, space, $"{stack}_{name.Service}") is { IsEmpty: false } inStack
+            && Named(state.Unscoped, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack
             ? inStack
-            : Named(state.Unscoped, space, name.Service);
+            : Named(state.Unscoped, ns, name.Service);
     }
 
     /// <summary>The services whose policy may differ between two states although they did not change.</summary>
@@ -65,15 +65,15 @@ internal static class NetworkPolicies
             || ServiceOptions.NetworkFrom.TextIn(old.Spec) != ServiceOptions.NetworkFrom.TextIn(next.Spec));
 
     /// <returns>the newest revision of each such service</returns>
-    private static ImmutableArray<ServiceRevision> Named(StateSnapshot state, string space, string name)
+    private static ImmutableArray<ServiceRevision> Named(StateSnapshot state, string ns, string name)
     {
         var removed = state.ByService.Count > state.Services.Count
             ? state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .Select(id => state.RevisionsOf(new ServiceId(id)).LastOrDefault()).OfType<ServiceRevision>()
-                .Where(last => last.Spec.Namespace == space
+                .Where(last => last.Spec.Namespace == ns
                     && last.Spec.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             : [];
-        return state.In(space).ServiceNamed(name) is { } service
+        return state.In(ns).ServiceNamed(name) is { } service
             ? [new() { ServiceId = service.Id, Number = service.Revision, Spec = service.Spec }, .. removed]
             : [.. removed];
     }

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Networks;
 /// Allocates ingress ports, which are exclusive to one service on every node. Several services may request the same
 /// host-mode port; the scheduler places them on different nodes. Pure.
 /// </summary>
-internal static class PublishedPorts
+public static class PublishedPorts
 {
     /// <summary>The start of the dynamic port range, as in Docker.</summary>
     private const uint FirstDynamic = 30_000;
@@ -18,24 +18,24 @@ internal static class PublishedPorts
     /// <param name="ports">with their assigned numbers, in spec order</param>
     /// <param name="problem">the user-facing error</param>
     public static bool TryChoose(
-        StateSnapshot state, Service wanted, out ImmutableArray<PortConfig> ports,
+        StateSnapshot state, Service desired, out ImmutableArray<PortConfig> ports,
         [NotNullWhen(false)] out string? problem)
     {
         (ports, problem) = ([], null);
-        if (wanted.Spec.Endpoint is not { Ports.IsEmpty: false } endpoint)
+        if (desired.Spec.Endpoint is not { Ports.IsEmpty: false } endpoint)
             return true;
         var publishes = endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress);
-        var onHosts = publishes ? HostPortsOf(state, wanted.Id) : [];
+        var hostPorts = publishes ? HostPortsOf(state, desired.Id) : [];
         foreach (var port in endpoint.Ports)
-            if ((problem = ConflictOf(state, wanted, port, onHosts)?.Message) is not null)
+            if ((problem = ConflictOf(state, desired, port, hostPorts)?.Message) is not null)
                 return false;
-        var taken = new HashSet<PortKey>(onHosts.Keys);
+        var taken = new HashSet<PortKey>(hostPorts.Keys);
         taken.UnionWith(endpoint.Ports.Select(PortKey.Of));
-        var kept = (state.Service(wanted.Id)?.IngressPorts ?? []).ToList();
+        var kept = (state.Service(desired.Id)?.IngressPorts ?? []).ToList();
         foreach (var port in endpoint.Ports.Where(port => port.Mode == PublishMode.Ingress))
         {
             var number = port.Published;
-            if (number == 0 && (number = NumberFor(state, wanted.Id, port, kept, taken)) == 0)
+            if (number == 0 && (number = NumberFor(state, desired.Id, port, kept, taken)) == 0)
             {
                 problem = $"all ports from {FirstDynamic} to {LastDynamic} are in use: specify the published port";
                 return false;
@@ -46,11 +46,11 @@ internal static class PublishedPorts
     }
 
     /// <summary>The first port of the service that is already taken.</summary>
-    public static PortConflict? FindConflict(StateSnapshot state, Service wanted)
+    public static PortConflict? FindConflict(StateSnapshot state, Service desired)
     {
         state = state.Unscoped;
-        var onHosts = HostPortsOf(state, wanted.Id);
-        return wanted.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, wanted, port, onHosts))
+        var hostPorts = HostPortsOf(state, desired.Id);
+        return desired.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, desired, port, hostPorts))
             .FirstOrDefault(conflict => conflict is not null);
     }
 
@@ -83,27 +83,27 @@ internal static class PublishedPorts
     }
 
     private static PortConflict? ConflictOf(
-        StateSnapshot state, Service wanted, PortConfig port, Dictionary<PortKey, Service> onHosts)
+        StateSnapshot state, Service desired, PortConfig port, Dictionary<PortKey, Service> hostPorts)
     {
         if (port is not { Published: not 0, PublishedEnd: 0 })
             return null;
-        if (OwnerOf(state, port) is { } owner && owner.Id != wanted.Id)
-            return InUse(wanted, port, owner, "an ingress port");
+        if (OwnerOf(state, port) is { } owner && owner.Id != desired.Id)
+            return InUse(desired, port, owner, "an ingress port");
         if (port.Mode != PublishMode.Ingress)
             return null;
-        if (onHosts.TryGetValue(PortKey.Of(port), out var other))
-            return InUse(wanted, port, other, "a host-published port");
+        if (hostPorts.TryGetValue(PortKey.Of(port), out var other))
+            return InUse(desired, port, other, "a host-published port");
         return ClusterUse(state, port) is { } use
             ? new(port, $"port '{port.Published}' is already in use {use}",
                 IsDataPort: port.Protocol == PortProtocol.Udp)
             : null;
     }
 
-    private static PortConflict InUse(Service wanted, PortConfig port, Service by, string usage) =>
-        by.Namespace != wanted.Namespace
+    private static PortConflict InUse(Service desired, PortConfig port, Service owner, string usage) =>
+        owner.Namespace != desired.Namespace
             ? new(port, $"port '{port.Published}' is already in use by a service of another namespace as {usage}")
-            : new(port, $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {usage}",
-                by.Spec.Name);
+            : new(port, $"port '{port.Published}' is already in use by service '{owner.Spec.Name}' ({owner.Id}) as {usage}",
+                owner.Spec.Name);
 
     private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>
         state.Claims.TryGetValue(Claim.Port(port), out var owner) ? state.Service(new ServiceId(owner)) : null;
@@ -145,4 +145,4 @@ internal static class PublishedPorts
 }
 
 /// <param name="Owner">the name of the service that has the port; null unless it is in the same namespace</param>
-internal sealed record PortConflict(PortConfig Port, string Message, string? Owner = null, bool IsDataPort = false);
+public sealed record PortConflict(PortConfig Port, string Message, string? Owner = null, bool IsDataPort = false);

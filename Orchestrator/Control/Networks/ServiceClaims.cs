@@ -10,60 +10,60 @@ namespace Orchestrator.Control.Networks;
 /// <summary>Allocates a service's exclusive resources: virtual IPs and published ports. Pure.</summary>
 public static class ServiceClaims
 {
-    /// <param name="wanted">a new or updated service; existing allocations are kept</param>
+    /// <param name="desired">a new or updated service; existing allocations are kept</param>
     /// <param name="problem">the user-facing error</param>
     public static bool TryAllocate(
-        StateSnapshot state, Service wanted, [NotNullWhen(true)] out Service? service,
+        StateSnapshot state, Service desired, [NotNullWhen(true)] out Service? service,
         [NotNullWhen(false)] out string? problem)
     {
         service = null;
-        var view = state.In(wanted.Namespace);
-        problem = ProblemOfNetworks(view, wanted.Spec) ?? ServiceFiles.ProblemOf(view, wanted.Spec)
-            ?? RouteAdmission.Check(view, wanted)?.Message;
-        var ports = state.Service(wanted.Id)?.IngressPorts ?? [];
+        var view = state.In(desired.Namespace);
+        problem = ProblemOfNetworks(view, desired.Spec) ?? ServiceFiles.ProblemOf(view, desired.Spec)
+            ?? RouteAdmission.Check(view, desired)?.Message;
+        var ports = state.Service(desired.Id)?.IngressPorts ?? [];
         if (problem is not null)
             return false;
-        if (!KeepsMovedPorts(view, wanted) && !PublishedPorts.TryChoose(state.Unscoped, wanted, out ports, out problem))
+        if (!KeepsMovedPorts(view, desired) && !PublishedPorts.TryChoose(state.Unscoped, desired, out ports, out problem))
             return false;
-        if (!TryFindAddresses(state, wanted, out var addresses, out problem)
-            || !TryFindPrimaryAddresses(state, wanted, addresses, out var primary, out problem))
+        if (!TryFindAddresses(state, desired, out var addresses, out problem)
+            || !TryFindPrimaryAddresses(state, desired, addresses, out var primary, out problem))
             return false;
-        if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, wanted.Id, addresses) is { } ingress)
+        if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, desired.Id, addresses) is { } ingress)
             addresses = addresses.Add(ingress);
-        service = wanted with { VirtualAddresses = addresses, PrimaryAddresses = primary, IngressPorts = ports };
+        service = desired with { VirtualAddresses = addresses, PrimaryAddresses = primary, IngressPorts = ports };
         return true;
     }
 
     /// <summary>Like <see cref="TryAllocate"/>, but grows networks that are full.</summary>
     /// <param name="growth">goes last in the transaction, whose other changes require the networks' versions</param>
     public static bool TryAllocateGrowing(
-        StateSnapshot state, Service wanted, [NotNullWhen(true)] out Service? service,
+        StateSnapshot state, Service desired, [NotNullWhen(true)] out Service? service,
         out ImmutableArray<Change> growth, [NotNullWhen(false)] out string? problem)
     {
         growth = [];
-        if (TryAllocate(state, wanted, out service, out problem))
+        if (TryAllocate(state, desired, out service, out problem))
             return true;
-        growth = NetworkGrowth.Of(state.Unscoped, state.NetworksOf(wanted.Spec));
+        growth = NetworkGrowth.Of(state.Unscoped, state.NetworksOf(desired.Spec));
         return !growth.IsEmpty && StateStore.After(state, new Transaction { Changes = growth }, out _) is { } grown
-            && TryAllocate(grown, wanted, out service, out problem);
+            && TryAllocate(grown, desired, out service, out problem);
     }
 
     /// <summary>
     /// A Kubernetes Service that switches to another workload moves its ports before the specs follow, and names them
     /// after itself. An update that changes no port must neither undo that nor fail because of it.
     /// </summary>
-    private static bool KeepsMovedPorts(StateSnapshot state, Service wanted)
+    private static bool KeepsMovedPorts(StateSnapshot state, Service desired)
     {
-        if (!WorkloadUpdates.AppliesTo(wanted.Spec) || state.Service(wanted.Id) is not { } stored)
+        if (!WorkloadUpdates.AppliesTo(desired.Spec) || state.Service(desired.Id) is not { } stored)
             return false;
-        var ports = wanted.Spec.Endpoint?.Ports ?? [];
+        var ports = desired.Spec.Endpoint?.Ports ?? [];
         return (stored.Spec.Endpoint?.Ports ?? []).SequenceEqual(ports)
             && (stored.IngressPorts.Any(IsNamedAfterService) || ports.Any(HasOtherOwner));
 
         bool IsNamedAfterService(PortConfig port) => state.Named(StoredKinds.ServiceNames, port.Name) is not null;
 
         bool HasOtherOwner(PortConfig port) => port.Mode == PublishMode.Ingress
-            && state.Claims.TryGetValue(Claim.Port(port), out var owner) && owner != wanted.Key;
+            && state.Claims.TryGetValue(Claim.Port(port), out var owner) && owner != desired.Key;
     }
 
     private static string? ProblemOfNetworks(StateSnapshot state, ServiceSpec spec)
@@ -106,21 +106,21 @@ public static class ServiceClaims
     /// <summary>The primary's VIPs, also with dnsrr: a client that resolves once must follow a failover.</summary>
     /// <param name="taken">the service's other virtual addresses</param>
     private static bool TryFindPrimaryAddresses(
-        StateSnapshot state, Service wanted, ImmutableArray<NetworkAddress> taken,
+        StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> taken,
         out ImmutableArray<NetworkAddress> addresses, [NotNullWhen(false)] out string? problem)
     {
         (addresses, problem) = ([], null);
-        if (state.Level < Formats.DataSafety || ServiceOptions.Primary.Read(wanted.Spec.Labels) is null)
+        if (state.Level < Formats.DataSafety || ServiceOptions.Primary.Read(desired.Spec.Labels) is null)
             return true;
-        var kept = state.Service(wanted.Id)?.PrimaryAddresses ?? [];
-        foreach (var network in state.NetworksOf(wanted.Spec).Where(network => !network.Spec.Ingress))
+        var kept = state.Service(desired.Id)?.PrimaryAddresses ?? [];
+        foreach (var network in state.NetworksOf(desired.Spec).Where(network => !network.Spec.Ingress))
         {
             var address = kept.FirstOrDefault(ip => ip.Network == network.Id);
             var other = taken.FirstOrDefault(ip => ip.Network == network.Id);
-            if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address, other))
+            if (address is null && !FreeAddress.TryFind(state, network, desired.Id.Value, out address, other))
             {
                 problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for "
-                    + $"primary.{wanted.Spec.Name}: stop workloads that do not need the network, or "
+                    + $"primary.{desired.Spec.Name}: stop workloads that do not need the network, or "
                     + NetworkGrowth.RemedyFor(state, network);
                 return false;
             }
@@ -130,17 +130,17 @@ public static class ServiceClaims
     }
 
     private static bool TryFindAddresses(
-        StateSnapshot state, Service wanted, out ImmutableArray<NetworkAddress> addresses,
+        StateSnapshot state, Service desired, out ImmutableArray<NetworkAddress> addresses,
         [NotNullWhen(false)] out string? problem)
     {
         (addresses, problem) = ([], null);
-        if (wanted.Spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
+        if (desired.Spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
             return true;
-        var kept = state.Service(wanted.Id)?.VirtualAddresses ?? [];
-        foreach (var network in state.NetworksOf(wanted.Spec))
+        var kept = state.Service(desired.Id)?.VirtualAddresses ?? [];
+        foreach (var network in state.NetworksOf(desired.Spec))
         {
             var address = kept.FirstOrDefault(ip => ip.Network == network.Id);
-            if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address))
+            if (address is null && !FreeAddress.TryFind(state, network, desired.Id.Value, out address))
             {
                 problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for a service: stop "
                     + "workloads that do not need the network, use --endpoint-mode dnsrr, or "

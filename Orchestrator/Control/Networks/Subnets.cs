@@ -24,20 +24,20 @@ public static class Subnets
         (AddressBlock.Parse("ff00::/8"), "multicast"),
     ];
 
-    /// <param name="wanted">
+    /// <param name="desired">
     /// the user's settings; the caller must store the network's number in the cluster row in the same transaction
     /// </param>
     /// <param name="problem">the user-facing error</param>
     public static bool TryAllocate(
-        StateSnapshot state, SwarmNetwork wanted, [NotNullWhen(true)] out SwarmNetwork? network,
+        StateSnapshot state, SwarmNetwork desired, [NotNullWhen(true)] out SwarmNetwork? network,
         [NotNullWhen(false)] out string? problem)
     {
         Invariant.Require(state.Cluster is not null, "networks belong to a cluster");
-        return TryAllocate(state.Unscoped, state.Cluster, state.Nodes.Values, wanted, out network, out problem);
+        return TryAllocate(state.Unscoped, state.Cluster, state.Nodes.Values, desired, out network, out problem);
     }
 
     /// <summary>The network's IPv4 subnets, oldest first; none if an engine assigns its addresses.</summary>
-    internal static IEnumerable<AddressBlock> Of(SwarmNetwork network) =>
+    public static IEnumerable<AddressBlock> Of(SwarmNetwork network) =>
         network.Subnet.Length == 0 ? [] : network.ExtraSubnets.Prepend(network.Subnet).Select(AddressBlock.Parse);
 
     /// <summary>Validates the default address pools; null if they are valid.</summary>
@@ -63,17 +63,17 @@ public static class Subnets
     }
 
     internal static bool TryAllocate(
-        StateSnapshot state, Cluster cluster, IEnumerable<Node> nodes, SwarmNetwork wanted,
+        StateSnapshot state, Cluster cluster, IEnumerable<Node> nodes, SwarmNetwork desired,
         [NotNullWhen(true)] out SwarmNetwork? network, [NotNullWhen(false)] out string? problem)
     {
         network = null;
-        var numbered = wanted with { Number = cluster.LastNetwork + 1 };
-        if (wanted.Spec.Driver != NetworkSpec.Overlay)
+        var numbered = desired with { Number = cluster.LastNetwork + 1 };
+        if (desired.Spec.Driver != NetworkSpec.Overlay)
         {
             (network, problem) = (numbered, null);
             return true;
         }
-        problem = ProblemOfPools(state, wanted, out var requested);
+        problem = ProblemOfPools(state, desired, out var requested);
         if (problem is not null)
             return false;
         if ((requested.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec, nodes)) is not { } pool)
@@ -98,10 +98,10 @@ public static class Subnets
         return true;
     }
 
-    private static string? ProblemOfPools(StateSnapshot state, SwarmNetwork wanted, out List<SubnetChoice> requested)
+    private static string? ProblemOfPools(StateSnapshot state, SwarmNetwork desired, out List<SubnetChoice> requested)
     {
         requested = [];
-        var spec = wanted.Spec;
+        var spec = desired.Spec;
         foreach (var pool in spec.Pools)
         {
             if (pool is { Subnet: "", Range: "", Gateway: "", Reserved.IsEmpty: true })
@@ -118,7 +118,7 @@ public static class Subnets
             if (requested.Find(other => other.Subnet.IsIpv6 == subnet.IsIpv6) is { } other)
                 return $"invalid subnet {pool.Subnet}: a network can have only one {subnet.Family} subnet, and "
                     + $"{other.Subnet} is already specified";
-            if (Overlapping(state, subnet, wanted.Namespace).FirstOrDefault() is { } overlap)
+            if (Overlapping(state, subnet, desired.Namespace).FirstOrDefault() is { } overlap)
                 return $"invalid subnet {pool.Subnet}: it overlaps {overlap}";
             requested.Add(new SubnetChoice(subnet, gateway));
         }
@@ -132,18 +132,18 @@ public static class Subnets
         _ => $"auxiliary address {pool.Reserved.First().Value}",
     };
 
-    private static string? ProblemOfBlock(string what, string text, out AddressBlock block)
+    private static string? ProblemOfBlock(string setting, string text, out AddressBlock block)
     {
         if (!AddressBlock.TryParse(text, out block, out var hasHostBits))
-            return $"invalid {what} {text}: invalid CIDR block notation, expected a block such as 10.1.0.0/24";
+            return $"invalid {setting} {text}: invalid CIDR block notation, expected a block such as 10.1.0.0/24";
         if (hasHostBits)
-            return $"invalid {what} {text}: it should be {block}";
+            return $"invalid {setting} {text}: it should be {block}";
         var smallest = (block.IsIpv6 ? 128 : 32) - MinHostBits;
         if (block.Prefix > smallest)
-            return $"invalid {what} {text}: it is too small, expected /{smallest} or larger";
+            return $"invalid {setting} {text}: it is too small, expected /{smallest} or larger";
         foreach (var (reserved, use) in Reserved)
             if (reserved.Overlaps(block))
-                return $"invalid {what} {text}: it overlaps {reserved}, which is reserved for {use}";
+                return $"invalid {setting} {text}: it overlaps {reserved}, which is reserved for {use}";
         return null;
     }
 
@@ -178,17 +178,17 @@ public static class Subnets
 
     private static string? ProblemOfReserved(AddressPool pool, AddressBlock subnet, UInt128 gateway)
     {
-        var withheld = new List<UInt128> { gateway };
+        var excluded = new List<UInt128> { gateway };
         foreach (var (name, text) in pool.Reserved)
         {
             if (ProblemOfAddress(text, subnet, out var address) is { } problem)
                 return $"invalid auxiliary address {name}={text}: {problem}";
             if (address == gateway)
                 return $"invalid auxiliary address {name}={text}: the gateway uses it; set another with --gateway";
-            withheld.Add(address);
+            excluded.Add(address);
         }
         var range = pool.Range.Length > 0 ? AddressBlock.Parse(pool.Range) : subnet;
-        return new AddressSpace(subnet, range, withheld, []).Count > 0
+        return new AddressSpace(subnet, range, excluded, []).Count > 0
             ? null
             : $"invalid {(pool.Range.Length > 0 ? $"ip-range {pool.Range}" : $"subnet {pool.Subnet}")}: it leaves no "
                 + "address for a task";
@@ -203,11 +203,11 @@ public static class Subnets
         return subnet.Contains(address) ? null : $"parent subnet {subnet} doesn't contain this address";
     }
 
-    private static IEnumerable<string> Overlapping(StateSnapshot state, AddressBlock subnet, string space) =>
+    private static IEnumerable<string> Overlapping(StateSnapshot state, AddressBlock subnet, string ns) =>
         from network in state.Networks.Values
         from other in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6)
         where other.Length > 0 && AddressBlock.Parse(other).Overlaps(subnet)
-        select network.IsVisibleIn(space)
+        select network.IsVisibleIn(ns)
             ? $"{other} of network {network.Spec.Name}"
             : "a network of another namespace";
 

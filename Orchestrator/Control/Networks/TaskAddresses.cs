@@ -31,7 +31,7 @@ public sealed class TaskAddresses
     public bool HasFree(SwarmNetwork network)
     {
         var cursors = CursorsOf(network);
-        return cursors.First.HasFree(_state) && cursors.Second?.HasFree(_state) != false;
+        return cursors.Ipv4.HasFree(_state) && cursors.Ipv6?.HasFree(_state) != false;
     }
 
     /// <summary>Allocates the next free address for the rest of this run.</summary>
@@ -41,7 +41,7 @@ public sealed class TaskAddresses
         var cursors = CursorsOf(network);
         return new NetworkAddress
         {
-            Network = network.Id, Address = cursors.First.Take(), Address6 = cursors.Second?.Take() ?? "",
+            Network = network.Id, Address = cursors.Ipv4.Take(), Address6 = cursors.Ipv6?.Take() ?? "",
         };
     }
 
@@ -53,15 +53,15 @@ public sealed class TaskAddresses
             var newest = NewestOn(network.Id);
             cursors = new Cursors(
                 new RingCursor(network.Id, AddressSpace.Of(network), newest?.Address),
-                AddressSpace.Of6(network) is { } space6 ? new RingCursor(network.Id, space6, newest?.Address6) : null,
+                AddressSpace.OfIpv6(network) is { } ring6 ? new RingCursor(network.Id, ring6, newest?.Address6) : null,
                 network.ExtraSubnets.Length);
             _networks[network.Id] = cursors;
         }
         if (cursors.Run != _run)
         {
             cursors.Run = _run;
-            cursors.First.Begin();
-            cursors.Second?.Begin();
+            cursors.Ipv4.Begin();
+            cursors.Ipv6?.Begin();
         }
         return cursors;
     }
@@ -80,25 +80,25 @@ public sealed class TaskAddresses
         NetworkAddress? OnNetwork(ServiceTask task) => task.Addresses.FirstOrDefault(ip => ip.Network == network);
     }
 
-    private sealed record Cursors(RingCursor First, RingCursor? Second, int ExtraSubnets)
+    private sealed record Cursors(RingCursor Ipv4, RingCursor? Ipv6, int ExtraSubnets)
     {
         public long Run { get; set; }
     }
 
     /// <summary>Iterates over the address ring, at most once per run.</summary>
     /// <param name="last">the last allocated address; null or empty if none</param>
-    private sealed class RingCursor(NetworkId network, AddressSpace space, string? last)
+    private sealed class RingCursor(NetworkId network, AddressSpace ring, string? last)
     {
-        private UInt128 _next = last is { Length: > 0 } ? space.After(AddressBlock.ParseAddress(last)) : space.At(0);
-        private UInt128 _left;
+        private UInt128 _next = last is { Length: > 0 } ? ring.After(AddressBlock.ParseAddress(last)) : ring.At(0);
+        private UInt128 _remaining;
         private bool _isFree;
 
-        public void Begin() => (_left, _isFree) = (space.Count, false);
+        public void Begin() => (_remaining, _isFree) = (ring.Count, false);
 
         public bool HasFree(StateSnapshot state)
         {
-            while (!_isFree && _left > 0)
-                if (state.Claims.ContainsKey(Claim.Address(network, space.TextOf(_next))))
+            while (!_isFree && _remaining > 0)
+                if (state.Claims.ContainsKey(Claim.Address(network, ring.TextOf(_next))))
                     Advance();
                 else
                     _isFree = true;
@@ -107,11 +107,11 @@ public sealed class TaskAddresses
 
         public string Take()
         {
-            var address = space.TextOf(_next);
+            var address = ring.TextOf(_next);
             Advance();
             return address;
         }
 
-        private void Advance() => (_next, _left, _isFree) = (space.After(_next), _left - 1, false);
+        private void Advance() => (_next, _remaining, _isFree) = (ring.After(_next), _remaining - 1, false);
     }
 }

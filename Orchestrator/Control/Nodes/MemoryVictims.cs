@@ -12,7 +12,7 @@ internal static class MemoryVictims
     internal const long MinExcess = 16 << 20;
 
     /// <summary>The minimum time between two evictions, so that the replacement of the first can start.</summary>
-    internal static readonly TimeSpan Pause = TimeSpan.FromSeconds(15);
+    internal static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(15);
 
     /// <summary>
     /// For this long, the replacement of an evicted task protects all tasks of its priority or higher on its node.
@@ -23,7 +23,7 @@ internal static class MemoryVictims
     /// <summary>A task was evicted from the node, and the samples do not show the result yet.</summary>
     public static bool AwaitsEffect(ReconcileContext context, Node node) =>
         context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(task =>
-            (context.Now - task.Eviction!.At).Duration() < Pause
+            (context.Now - task.Eviction!.At).Duration() < MinInterval
             || (task.Status.State.HoldsResources()
                 ? Occupant.Of(context.State, task).LeavesSoon(context.State, context.Now)
                 : context.Usage.Of(task) is not null));
@@ -61,7 +61,7 @@ internal static class MemoryVictims
             || !Dependencies.Of(state.SpecOf(task)).IsEmpty || context.Usage.Of(task) is null)
             return null;
         ServiceTask[] group = [task, .. SharedTasks.AllSharersOf(task, state).Where(SharedTasks.IsStaying)];
-        return group.Any(member => member.OnlyNode is not null || LocalData.Has(state, member)) ? null : new Victim(
+        return group.Any(member => member.PinnedNode is not null || LocalData.Has(state, member)) ? null : new Victim(
             task, Occupant.Of(state, task).Level,
             group.Sum(member => (long)(context.Usage.Of(member)?.Rates.Memory ?? 0)),
             group.Sum(member => state.SpecOf(member).Template.TotalReservations()?.MemoryBytes ?? 0));

@@ -52,7 +52,7 @@ public sealed class NodeController : IController
         foreach (var (task, cause, reason) in unfit)
             if (StopPermit.Request(gate, [task], cause, out _) is { } permit)
                 evictions.Add(Change.Update(permit.Evict(task, reason)));
-        var changes = evictions.Concat(Drained(context, node)).DistinctBy(change => change.Key).ToList();
+        var changes = evictions.Concat(DrainChanges(context, node)).DistinctBy(change => change.Key).ToList();
         // Requires the node to be unchanged: a node that has recovered keeps its tasks.
         Change[] conditions =
             [Change.Require(node), .. gate.Conditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
@@ -64,19 +64,19 @@ public sealed class NodeController : IController
     /// <summary>
     /// Marks a drained node's tasks to move within their services' limits. Cancels pending moves when the drain ends.
     /// </summary>
-    private static IEnumerable<Change> Drained(ReconcileContext context, Node node)
+    private static IEnumerable<Change> DrainChanges(ReconcileContext context, Node node)
     {
         if (context.State.Level < Formats.Lifecycle)
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
-        var kept = tasks.Where(task => task.Eviction is { Drains: true } && !NodeFitness.IsDrained(context.State, task))
+        var kept = tasks.Where(task => task.Eviction is { IsDrain: true } && !NodeFitness.IsDrained(context.State, task))
             .Select(task => Change.Update(StopPermit.CancelMove(task) with { Meta = task.Meta.Touched(context.Now) }));
         if (node.Spec.Availability != Availability.Drain)
             return kept;
         var reason = $"node {node.Description.Hostname} is drained";
         // A global service's task needs the mark only to count the deadline that may override its budget.
         return tasks.Where(task => task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
-                && (task.OnlyNode is null || NodeFitness.IsProtected(context.State, task))
+                && (task.PinnedNode is null || NodeFitness.IsProtected(context.State, task))
                 && NodeFitness.IsDrained(context.State, task))
             .Select(task => Change.Update(StopPermit.RequestMove(task, isDrain: true, reason, context.Now)))
             .Concat(kept);

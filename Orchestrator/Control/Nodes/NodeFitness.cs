@@ -12,7 +12,7 @@ namespace Orchestrator.Control.Nodes;
 /// Decides whether a task can stay on its node. A fenced node has stopped its exclusive tasks after losing contact. A
 /// budget is a disruption budget. A sharer uses the network or volumes of another task, its owner.
 /// </summary>
-internal static class NodeFitness
+public static class NodeFitness
 {
     /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
     public static bool IsLost(StateSnapshot state, ServiceTask task) =>
@@ -21,7 +21,7 @@ internal static class NodeFitness
     /// <summary>
     /// The task may still be running on an unreachable node that has not fenced it, so a replacement would overlap.
     /// </summary>
-    public static bool MayRunOn(StateSnapshot state, ServiceTask task)
+    public static bool MayStillRun(StateSnapshot state, ServiceTask task)
     {
         if (PodIdentity.AwaitsNode(state, task))
             return true;
@@ -34,11 +34,11 @@ internal static class NodeFitness
     /// The task must be replaced now: its node is lost, or its drain deadline has passed. A task that is bound to one
     /// node waits for that node to return.
     /// </summary>
-    public static bool MustLeave(TaskPlan plan, ServiceTask task)
+    internal static bool MustLeave(TaskPlan plan, ServiceTask task)
     {
-        if (MayRunOn(plan.State, task))
+        if (MayStillRun(plan.State, task))
             return false;
-        if (task.OnlyNode is null && IsLostForLong(plan, task))
+        if (task.PinnedNode is null && IsLostForLong(plan, task))
             return true;
         return IsDrained(plan.State, task) && !MayLeaveGracefully(plan, task) && !WaitsForBudget(plan, task);
     }
@@ -47,7 +47,7 @@ internal static class NodeFitness
     /// The task on a drained node keeps running for its budget. It would be missing for as long as the drain lasts, so
     /// only a deadline that the user has set overrides the budget.
     /// </summary>
-    public static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
+    internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
         if (task is not { Run: 0, Status.State: TaskState.Running } || !IsDrained(state, task))
@@ -104,7 +104,7 @@ internal static class NodeFitness
     /// <summary>False for a task that stays until the drain has moved its volumes.</summary>
     public static bool IsDrained(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
-        && !VolumeDrains.Keeps(state, node, task);
+        && !VolumeDrains.KeepsTask(state, node, task);
 
     /// <summary>
     /// Whether the task may leave gracefully. The node controller marks it for eviction, which starts the drain
@@ -114,12 +114,12 @@ internal static class NodeFitness
     {
         if (LeavesLast(plan.State, task))
             return true;
-        if (plan.State.Level < Formats.Lifecycle || task.OnlyNode is not null || task.Status.State != TaskState.Running)
+        if (plan.State.Level < Formats.Lifecycle || task.PinnedNode is not null || task.Status.State != TaskState.Running)
             return false;
         if (DrainEvictionOf(task) is not { } eviction)
             return true;
         var deadline = eviction.At + Draining.DeadlineOf(plan.State.Node(task.NodeId!.Value)!);
-        return eviction.Gentle && !plan.IsDue(deadline);
+        return eviction.IsGraceful && !plan.IsDue(deadline);
     }
 
     /// <summary>
@@ -130,9 +130,9 @@ internal static class NodeFitness
         && state.TasksOn(task.NodeId!.Value).Values
             .Any(other => !IsGlobal(other) && other.Status.State.HoldsResources());
 
-    private static bool IsGlobal(ServiceTask task) => task is { OnlyNode: not null, Run: 0 };
+    private static bool IsGlobal(ServiceTask task) => task is { PinnedNode: not null, Run: 0 };
 
     /// <summary>The task is bound to a node that accepts no new tasks: paused, full, unreachable or removed.</summary>
-    public static bool IsHeld(StateSnapshot state, ServiceTask task) =>
-        task.OnlyNode is { } only && !(state.Node(only) is { } node && node.TakesTasks);
+    public static bool IsNodeBlocked(StateSnapshot state, ServiceTask task) =>
+        task.PinnedNode is { } only && !(state.Node(only) is { } node && node.IsSchedulable);
 }

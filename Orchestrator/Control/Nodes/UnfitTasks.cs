@@ -14,10 +14,10 @@ internal sealed record UnfitTask(ServiceTask Task, StopCause Cause, string Reaso
 /// Finds the tasks to evict after a node change: first those with unmet constraints or lost named resources. If the
 /// node is still over capacity, evicts by lowest priority, then youngest, and only where that helps. Pure.
 /// </summary>
-internal static class UnfitTasks
+public static class UnfitTasks
 {
     /// <summary>Omits running tasks with unmet constraints: their services move them within their limits.</summary>
-    public static ImmutableArray<UnfitTask> Find(StateSnapshot state, Node node)
+    internal static ImmutableArray<UnfitTask> Find(StateSnapshot state, Node node)
     {
         if (!IsDescribed(node))
             return [];
@@ -52,10 +52,10 @@ internal static class UnfitTasks
     public static bool HasOtherNode(StateSnapshot state, ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        if (task.OnlyNode is not null)
-            return Coverage.HasNodeFor(state, task.ServiceId, spec);
+        if (task.PinnedNode is not null)
+            return GlobalTasks.HasNodeFor(state, task.ServiceId, spec);
         return !VolumeFailover.IsPinned(state, task)
-            && state.Nodes.Values.Any(node => node.TakesTasks && PlacementFit.ReasonAgainst(node, spec) is null);
+            && state.Nodes.Values.Any(node => node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null);
     }
 
     /// <summary>For a task with an unmet constraint: its stop would use up the disruption budget for good.</summary>
@@ -69,7 +69,7 @@ internal static class UnfitTasks
     private static string? UnmetConstraint(StateSnapshot state, ServiceTask task, Node node)
     {
         foreach (var constraint in ParsedConstraints.Of(state.SpecOf(task)).Hard)
-            if (constraint?.Holds(node) == false && !UpToDate.MayStay(state, task, node))
+            if (constraint?.Matches(node) == false && !UpToDate.MayStay(state, task, node))
                 return $"node {node.Description.Hostname} no longer satisfies {constraint.Text}";
         return null;
     }
@@ -85,7 +85,7 @@ internal static class UnfitTasks
     private static IEnumerable<UnfitTask> OverCapacity(List<Occupant> staying, Node node, double overcommit)
     {
         var usage = staying.Aggregate(
-            NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Holder, +1));
+            NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Task, +1));
         var capacity = Capacities.Of(node.Description, overcommit);
         var victims = new List<Occupant>();
         while (Excess(usage, capacity, node) is { } excess
@@ -98,14 +98,14 @@ internal static class UnfitTasks
         // An earlier victim can stay if a later, larger one frees enough.
         for (var at = victims.Count - 2; at >= 0; at--)
         {
-            var restored = usage.WithTask(victims[at].Spec, victims[at].Holder, +1);
+            var restored = usage.WithTask(victims[at].Spec, victims[at].Task, +1);
             if (Excess(restored, capacity, node) is not null)
                 continue;
             usage = restored;
             victims.RemoveAt(at);
         }
         return victims.Select(occupant => new UnfitTask(
-            occupant.Holder, StopCause.Capacity,
+            occupant.Task, StopCause.Capacity,
             $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
     }
 

@@ -18,10 +18,10 @@ internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<
 
     /// <summary>The nodes that would take a task if other tasks did not reserve their resources.</summary>
     public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
-        (Who.Only is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at])).Where(IsFull);
+        (Who.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at])).Where(IsFull);
 
     /// <summary>Ports and affinities must already allow the task: queues compete only for resources.</summary>
-    public bool IsFull(Candidate node) => (Who.Only ?? node) == node
+    public bool IsFull(Candidate node) => (Who.OnlyNode ?? node) == node
         && !NodeFilters.HasResources(Group.Request, node.Usage, node.Capacity)
         && NodeFilters.HasResources(Group.Request, NodeUsage.None, node.Capacity)
         && NodeFilters.Fixed.PassAll(Group, node) && NodeFilters.Group.PassAll(Group, node);

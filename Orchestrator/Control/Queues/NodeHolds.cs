@@ -71,9 +71,9 @@ internal sealed class NodeHolds
         var node = (former is null ? null : StillUsable(claimant, former)) ?? Choose(claimant);
         if (node is null)
             return null;
-        var left = WithoutJobs(claimant, node)!;
-        var grant = Grants.Choose(claimant.Group, node.Node, left, skipped: 0, shared: []);
-        _run.Preemptions.Claim(claimant.Who, node, left);
+        var remaining = WithoutJobs(claimant, node)!;
+        var grant = Grants.Choose(claimant.Group, node.Node, remaining, skipped: 0, shared: []);
+        _run.Preemptions.Claim(claimant.Who, node, remaining);
         _claimed.Add((node, claimant.Group.Request.Spec, grant));
         _holders.Add(ns, task.Id);
         var hold = new Nomination { Node = node.Node.Id, At = former?.At ?? _run.Now, IsHold = true };
@@ -103,10 +103,10 @@ internal sealed class NodeHolds
     private Candidate? Choose(Claimant claimant)
     {
         var best = claimant.NodesToSearch(_run.Table, _run.Now, Delay, out var isPartial)
-            .Where(node => WithoutJobs(claimant, node) is not null && EndingOn(node).Any(
+            .Where(node => WithoutJobs(claimant, node) is not null && JobsOn(node).Any(
                 job => !Demand.Of(job.Spec).IsEmpty
                     && !Preemptions.FitsWith(job.SubtractFrom(node.Usage), claimant.Group, node)))
-            .MinBy(node => (Shortage(claimant.Group.Request, node), node.Tie));
+            .MinBy(node => (Shortage(claimant.Group.Request, node), node.TieBreaker));
         if (best is null && isPartial)
             _run.WakeAt(_run.Now + Delay);
         return best;
@@ -115,12 +115,12 @@ internal sealed class NodeHolds
     /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
     private NodeUsage? WithoutJobs(Claimant claimant, Candidate node)
     {
-        var left = EndingOn(node).Aggregate(node.Usage, (usage, job) => job.SubtractFrom(usage));
-        return Preemptions.FitsWith(left, claimant.Group, node) ? left : null;
+        var remaining = JobsOn(node).Aggregate(node.Usage, (usage, job) => job.SubtractFrom(usage));
+        return Preemptions.FitsWith(remaining, claimant.Group, node) ? remaining : null;
     }
 
-    private IEnumerable<Occupant> EndingOn(Candidate node) =>
-        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);
+    private IEnumerable<Occupant> JobsOn(Candidate node) =>
+        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Task.Run != 0);
 
     /// <summary>The largest missing part of a resource that the task reserves.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)

@@ -54,7 +54,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     private bool Renew(Claimant claimant, BlockedTasks blocked)
     {
         var task = blocked.Tasks[0];
-        if (run.Table.Find(task.Nomination!.Node.Value) is not { } node || (claimant.Who.Only ?? node) != node
+        if (run.Table.Find(task.Nomination!.Node.Value) is not { } node || (claimant.Who.OnlyNode ?? node) != node
             || !NodeFilters.Fixed.PassAll(claimant.Group, node)
             || run.Preemptions.WithoutVictims(claimant.Group, node) is not { } plan)
             return false;
@@ -102,14 +102,14 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// </summary>
     private bool AwaitsPredecessor(ServiceTask task) => task.Restart is { } restart
         && state.Task(restart.Replaces) is { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete } old
-        && old.Status.State.HoldsResources() && state.Node(node)?.TakesTasks == true
+        && old.Status.State.HoldsResources() && state.Node(node)?.IsSchedulable == true
         && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now));
 
     /// <returns>the number of tasks that got a claim</returns>
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int from)
     {
-        var (at, known) = (from, run.Preemptions.Made.Count);
-        foreach (var text in run.Preemptions.MakeRoom(claimant.Who, blocked.Tasks[from..], blocked.Reason)
+        var (at, known) = (from, run.Preemptions.Planned.Count);
+        foreach (var text in run.Preemptions.Preempt(claimant.Who, blocked.Tasks[from..], blocked.Reason)
             .TakeWhile(text => text != blocked.Reason))
             Admit(claimant, blocked.Indexes[at++], text);
         RecordPreemptions(known);
@@ -118,8 +118,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
 
     private void Claim(Claimant claimant, EvictionPlan plan, ServiceTask task, string reason)
     {
-        var known = run.Preemptions.Made.Count;
-        run.Preemptions.Take(claimant.Who, plan, task, reason);
+        var known = run.Preemptions.Planned.Count;
+        run.Preemptions.Apply(claimant.Who, plan, task, reason);
         _claims[claimant.Queue] = _claims.GetValueOrDefault(claimant.Queue) + 1;
         RecordPreemptions(known);
     }
@@ -127,7 +127,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// <param name="from">the index of the first new preemption</param>
     private void RecordPreemptions(int from)
     {
-        foreach (var preemption in run.Preemptions.Made.Skip(from))
+        foreach (var preemption in run.Preemptions.Planned.Skip(from))
         {
             run.Nominate(preemption.For.Id, new Nomination { Node = preemption.Node.Id, At = run.Now });
             _vacated.Add(run.Table.Find(preemption.Node.Key)!.Index);

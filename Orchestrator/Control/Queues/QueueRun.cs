@@ -121,7 +121,7 @@ internal sealed class QueueRun
     {
         if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old)
             return false;
-        var wasUpdated = old.Revision != task.Revision && old.Desired > TaskState.Complete && old.Eviction?.For is null;
+        var wasUpdated = old.Revision != task.Revision && old.Desired > TaskState.Complete && old.Eviction?.Preemptor is null;
         if (!wasUpdated || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + Handover)))
             return false;
         var freed = Demand.Of(_state.SpecOf(old));
@@ -190,7 +190,7 @@ internal sealed class QueueRun
             backlog.Advance(count);
         else if (_run.ReasonOf(end - 1) is not { } reason)
             backlog.Advance(head.To - head.From); // the group waits for the rest of its stack
-        else if (_tasks[head.From].OnlyNode is not null
+        else if (_tasks[head.From].PinnedNode is not null
             || _run.Volumes.AppliesTo(head.Request.Service, head.Request.Spec))
             backlog.Advance(count); // each of these tasks has its own nodes
         else

@@ -88,8 +88,8 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     /// <summary>Whether the queue keeps its guarantee and the level in this resource after losing the amount.</summary>
     public bool CanSpare(string resource, double amount, double level)
     {
-        var rest = _staying.GetValueOrDefault(resource) - amount;
-        return rest >= Guaranteed(resource) && LevelOf(resource, rest) >= level;
+        var remaining = _staying.GetValueOrDefault(resource) - amount;
+        return remaining >= Guaranteed(resource) && LevelOf(resource, remaining) >= level;
     }
 
     /// <summary>The level without tasks that are stopping or evicted.</summary>

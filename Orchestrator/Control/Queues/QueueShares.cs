@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Queues;
 /// The cluster's capacity and every queue's part of it. It reads the store's sums, and only the tasks of nodes that are
 /// down or drained.
 /// </summary>
-internal sealed class QueueShares
+public sealed class QueueShares
 {
     private static readonly QueueSettings Unset = new();
 
@@ -19,8 +19,8 @@ internal sealed class QueueShares
         Capacity = CapacityOf(state);
         foreach (var row in state.All(StoredKinds.Namespaces).Values)
         {
-            var space = Namespaces.ToStored(row.Name);
-            _queues.Add(space, new(space, row.Queue ?? Unset, Capacity));
+            var ns = Namespaces.ToStored(row.Name);
+            _queues.Add(ns, new(ns, row.Queue ?? Unset, Capacity));
         }
         _queues.TryAdd("", new("", Unset, Capacity));
         LoadAllocations(state);
@@ -34,7 +34,7 @@ internal sealed class QueueShares
     /// <summary>By resource.</summary>
     public IReadOnlyDictionary<string, long> Capacity { get; }
 
-    public IEnumerable<QueueShare> All => _queues.Values;
+    internal IEnumerable<QueueShare> All => _queues.Values;
 
     /// <summary>The sum over the active queues.</summary>
     public int ActiveWeight { get; }
@@ -66,11 +66,11 @@ internal sealed class QueueShares
     /// <summary>A paused node counts, because its tasks keep running.</summary>
     public static bool IsCounted(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
 
-    /// <param name="space">the namespace in its stored form</param>
-    public QueueShare Of(string space)
+    /// <param name="ns">the namespace in its stored form</param>
+    internal QueueShare Of(string ns)
     {
-        if (!_queues.TryGetValue(space, out var queue))
-            _queues.Add(space, queue = new(space, Unset, Capacity));
+        if (!_queues.TryGetValue(ns, out var queue))
+            _queues.Add(ns, queue = new(ns, Unset, Capacity));
         return queue;
     }
 
@@ -109,7 +109,7 @@ internal sealed class QueueShares
     }
 
     private static long AmountOf(ResourceGuarantee guarantee, long capacity) =>
-        guarantee.IsRelative ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.Whole) : guarantee.Amount;
+        guarantee.IsRelative ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.FullShare) : guarantee.Amount;
 
     private long Implied(QueueShare queue, long total) => queue.Settings.Guarantees
         .Where(item => item.Amount > 0 && Capacity.GetValueOrDefault(item.Resource) > 0)

@@ -3,15 +3,15 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Quotas;
 
 /// <summary>How far the autoscaler may scale a service, by the rules of quota admission. Pure.</summary>
-internal static class QuotaHeadroom
+public static class QuotaHeadroom
 {
     /// <returns>at least the current count</returns>
     public static int MaxReplicas(StateSnapshot state, Service service)
     {
-        var space = Namespaces.FromStored(service.Namespace);
-        if (state.All(StoredKinds.Namespaces).GetValueOrDefault(space)?.Quota is not { IsUnlimited: false } quota)
+        var ns = Namespaces.FromStored(service.Namespace);
+        if (state.All(StoredKinds.Namespaces).GetValueOrDefault(ns)?.Quota is not { IsUnlimited: false } quota)
             return int.MaxValue;
-        var (used, perTask) = (QuotaUsage.Of(state, space), QuotaUsage.Of(state, service, tasks: 1));
+        var (used, perTask) = (QuotaUsage.Of(state, ns), QuotaUsage.Of(state, service, tasks: 1));
         var limits = service.Spec.Template.TotalLimits();
         decimal[] headroom =
         [

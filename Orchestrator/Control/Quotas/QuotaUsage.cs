@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Quotas;
 
 /// <summary>The resources that services are charged for. Pure.</summary>
 /// <remarks>Decimal, because the product of two valid numbers can exceed 64 bits.</remarks>
-internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, decimal Tasks, decimal Ports)
+public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, decimal Tasks, decimal Ports)
 {
     public static QuotaUsage operator +(QuotaUsage a, QuotaUsage b) =>
         new(a.NanoCpus + b.NanoCpus, a.MemoryBytes + b.MemoryBytes, a.Tasks + b.Tasks, a.Ports + b.Ports);
@@ -13,11 +13,11 @@ internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes
     public static QuotaUsage operator -(QuotaUsage a, QuotaUsage b) =>
         new(a.NanoCpus - b.NanoCpus, a.MemoryBytes - b.MemoryBytes, a.Tasks - b.Tasks, a.Ports - b.Ports);
 
-    public static QuotaUsage Of(StateSnapshot state, string space)
+    public static QuotaUsage Of(StateSnapshot state, string ns)
     {
-        var services = space == Namespaces.Default
+        var services = ns == Namespaces.Default
             ? state.Services.Values.Where(service => service.Namespace.Length == 0)
-            : state.Claims.StartingWith($"{Claim.OnNamespace(space)}{(int)Table.Services}/")
+            : state.Claims.StartingWith($"{Claim.OnNamespace(ns)}{(int)Table.Services}/")
                 .Select(claim => state.Services[claim.Value]);
         return services.Aggregate(default(QuotaUsage), (sum, service) => sum + Of(state, service));
     }
@@ -27,7 +27,7 @@ internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes
         var specs = SpecsInUse(state, service);
         return service.Spec.Mode.IsPerNode
             ? Of(specs, specs.Max(spec => EligibleNodes(state, spec)))
-            : Of(specs, state.ScaledSpecOf(service).Mode.AtOnce);
+            : Of(specs, state.ScaledSpecOf(service).Mode.Concurrency);
     }
 
     public static QuotaUsage Of(StateSnapshot state, Service service, decimal tasks) =>

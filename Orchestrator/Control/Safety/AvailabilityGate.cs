@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Safety;
 /// the stops. A sharer is a task that uses the network or volumes of another task, its owner. A hold reserves a volume
 /// for a backup, restore or move. Members are separate services that form one database cluster.
 /// </summary>
-internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
+public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
     /// <summary>A larger service would write all its task ids to the log for each step of an update.</summary>
     private const int MaxRoutineConditions = 256;
@@ -54,7 +54,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         if (rule.WaitsForRestore && RestoreAmong(tasks) is { } copy)
         {
             _hasWaitedForOthers = true;
-            return VolumeHolds.TextOf(copy);
+            return VolumeHolds.ReasonOf(copy);
         }
         if (rule.Budget < BudgetRule.AtLeastOne)
             return null;
@@ -125,7 +125,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         {
             var lost = LostAmong(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
             var others = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
-                - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.Place));
+                - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
             if (lost.Length == 0 || others + lost.Length <= limit.Max || (others == 0 && limit.AllowsOneStop))
                 continue;
             if (others == 0)
@@ -138,8 +138,8 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
     /// <summary>One task for each slot that these stops would leave without a ready task.</summary>
     private ServiceTask[] LostAmong(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
     [
-        .. tasks.Where(task => !ReplicasOf(task.ServiceId).IsReadyWithout(task.Place, stopped))
-            .DistinctBy(task => (task.ServiceId, task.Place)),
+        .. tasks.Where(task => !ReplicasOf(task.ServiceId).IsReadyWithout(task.SlotKey, stopped))
+            .DistinctBy(task => (task.ServiceId, task.SlotKey)),
     ];
 
     private string? AwaitedMember(ServiceTask[] serving, StopRule rule)
@@ -205,7 +205,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
     private bool IsStarting(ServiceTask task) =>
         task is { Run: 0, Status.CurrentState: TaskState.Starting } && IsStaying(task);
 
-    private bool Serves(ServiceTask task) => task is { Run: 0, Status.Serves: true, NodeId: { } node }
+    private bool Serves(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
         && _state.Node(node) is { IsDown: false }
         && (task.Grant is { Shared.IsEmpty: false } ? WithOwners(_state, task).All(IsStaying) : IsStaying(task));
 

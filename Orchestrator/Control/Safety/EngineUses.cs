@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Responds to an <see cref="EngineUseRequest"/>, on a manager's own socket and for workers. Pure.</summary>
-internal static class EngineUses
+public static class EngineUses
 {
     /// <param name="state">includes all namespaces, because they share the engine</param>
     public static EngineUse Of(StateSnapshot state, Node node, EngineUseRequest request)

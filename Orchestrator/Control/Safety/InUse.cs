@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Safety;
 /// for each decision.
 /// </summary>
 /// <param name="state">a namespace's view finds only that namespace's users</param>
-internal sealed class InUse(StateSnapshot state)
+public sealed class InUse(StateSnapshot state)
 {
     public VolumeNeeds Volumes => field ??= new(state, Specs);
 
@@ -72,7 +72,7 @@ internal sealed class InUse(StateSnapshot state)
 
     /// <summary>The unfinished backup or restore that opens its repository with this secret.</summary>
     public BackupRun? BackupRunOf(TaskFile file) => state.All(StoredKinds.BackupRuns).Values
-        .Where(run => run is { IsOver: false, Error.Length: 0 }) // after an error, no further step starts
+        .Where(run => run is { IsFinished: false, Error.Length: 0 }) // after an error, no further step starts
         .FirstOrDefault(run => IsNamed(file, run.Namespace, run.Settings.Repository.Secrets()));
 
     /// <summary>The domains whose DNS provider gets its credentials from this secret.</summary>
@@ -81,14 +81,14 @@ internal sealed class InUse(StateSnapshot state)
 
     /// <summary>The images of the specs in use, followed by images that only retained revisions refer to.</summary>
     public IEnumerable<UsedImage> Images() => Specs.SelectMany(use => ImagesOf(use.Spec, isForRollback: false))
-        .Concat(KeptSpecs().SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
+        .Concat(RetainedSpecs().SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
 
     /// <summary>
     /// Garbage collection spares these versions, so that every kept revision of a service or stack can be rolled back
     /// to. They include those of the specs in use, whose revisions never expire.
     /// </summary>
     /// <param name="expiring">revisions that the same transaction deletes</param>
-    public IEnumerable<FileId> KeptFiles(IEnumerable<IStoreObject> expiring)
+    public IEnumerable<FileId> RetainedFiles(IEnumerable<IStoreObject> expiring)
     {
         var keys = expiring.Select(revision => revision.Key).ToHashSet(StringComparer.Ordinal);
         var ofStacks = state.All(StoredKinds.StackRevisions).Values.Where(revision => !keys.Contains(revision.Key));
@@ -105,7 +105,7 @@ internal sealed class InUse(StateSnapshot state)
     public static bool IsScaledToZero(StateSnapshot state, Service service) =>
         service.Spec.Mode is { IsJob: false, IsPerNode: false, Replicas: 0 } && state.PolicyOf(service) is null;
 
-    private IEnumerable<ServiceSpec> KeptSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(
+    private IEnumerable<ServiceSpec> RetainedSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(
         state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(x => x.Spec));
 
     private static IEnumerable<UsedImage> ImagesOf(ServiceSpec spec, bool isForRollback) =>
@@ -115,7 +115,7 @@ internal sealed class InUse(StateSnapshot state)
         });
 
     /// <summary>A name always means the current version of a secret.</summary>
-    private static bool IsNamed(TaskFile file, string space, IEnumerable<string> secrets) =>
-        file is Secret { IsReplaced: false } && file.Namespace == space
+    private static bool IsNamed(TaskFile file, string ns, IEnumerable<string> secrets) =>
+        file is Secret { IsReplaced: false } && file.Namespace == ns
         && secrets.Contains(file.Name, StringComparer.OrdinalIgnoreCase);
 }

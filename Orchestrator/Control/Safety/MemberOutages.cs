@@ -12,7 +12,7 @@ namespace Orchestrator.Control.Safety;
 internal static class MemberOutages
 {
     /// <summary>The timeout, counted from a member's last progress towards recovery, or from a drain's start.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
     /// <param name="task">the task that is to stop; it belongs to another member</param>
     /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
@@ -20,25 +20,25 @@ internal static class MemberOutages
         StateSnapshot state, Service member, ServiceTask task, Func<ServiceTask, bool> serves, DateTimeOffset now)
     {
         var tasks = state.TasksOf(member.Id).Values.ToArray();
-        var wanted = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete);
+        var desired = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete);
         var isUpdating = IsReplacingTasks(state, member);
         // Without a health check, only the update's monitor period shows that the new version works.
-        if (Array.Find(wanted, t => serves(t)) is { } ready)
+        if (Array.Find(desired, t => serves(t)) is { } ready)
             return isUpdating && ready.Revision == member.TemplateRevision;
         var worked = Array.FindAll(tasks, HasWorked);
-        if (worked.Length == 0 || Array.Exists(wanted, t => CannotRecover(state, t, tasks)))
+        if (worked.Length == 0 || Array.Exists(desired, t => CannotRecover(state, t, tasks)))
             return false;
         if (isUpdating && StartGate.ReasonToWait(state, member) is not null)
             return false; // the member may be waiting for the service that is to stop
         var drainStart = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
         if (drainStart is not null && worked.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId)
             return false; // the member returns only after the drain
-        if (Array.Exists(wanted, t => t.Suspension is not null))
+        if (Array.Exists(desired, t => t.Suspension is not null))
             return true; // the backup, restore or move that suspended the task limits this wait
-        var lastProgress = LastProgressOf(state, worked, wanted);
+        var lastProgress = LastProgressOf(state, worked, desired);
         var deadline = ServiceOptions.UpdateDeadline.Of(member.Spec);
-        var timeout = isUpdating && deadline > Patience ? deadline : Patience;
-        return now < lastProgress + timeout || now < drainStart + Patience;
+        var timeout = isUpdating && deadline > MaxWait ? deadline : MaxWait;
+        return now < lastProgress + timeout || now < drainStart + MaxWait;
     }
 
     /// <summary>An update that broke another member would probably break this one too, and so the quorum.</summary>
@@ -56,14 +56,14 @@ internal static class MemberOutages
         && !MemberServices.OthersOf(state, service).IsEmpty;
 
     private static bool IsReplacingTasks(StateSnapshot state, Service member) =>
-        member.UpdateStatus is { IsUnderWay: true, From: { } from } && from != member.TemplateRevision
-        && !UpdateGate.Holds(state, member);
+        member.UpdateStatus is { IsInProgress: true, From: { } from } && from != member.TemplateRevision
+        && !UpdateGate.IsBlocked(state, member);
 
     /// <summary>A start that follows an unsuccessful one does not count as progress.</summary>
-    private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] worked, ServiceTask[] wanted)
+    private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] worked, ServiceTask[] desired)
     {
         var lastWorked = worked.Max(task => LastChangeOf(state, task));
-        return wanted
+        return desired
             .Where(task => task.Status.State.HoldsResources() && !(task.Restart?.Attempts.LastOrDefault() > lastWorked))
             .Select(task => LastChangeOf(state, task)).Append(lastWorked).Max();
     }
@@ -77,16 +77,16 @@ internal static class MemberOutages
 
     /// <summary>The task was ready, and did not crash soon afterwards.</summary>
     private static bool HasWorked(ServiceTask task) => task.RunningSince is { } since
-        && (task.Status.State is not (TaskState.Failed or TaskState.Complete) || !TaskEnds.Counts(task)
+        && (task.Status.State is not (TaskState.Failed or TaskState.Complete) || !TaskEnds.CountsAsFailure(task)
             || task.Meta.UpdatedAt - since >= Defaults.StableRun);
 
     /// <summary>Failure counts outlast a recovery, so they matter only if the latest run has crashed.</summary>
-    private static bool CannotRecover(StateSnapshot state, ServiceTask wanted, ServiceTask[] tasks)
+    private static bool CannotRecover(StateSnapshot state, ServiceTask desired, ServiceTask[] tasks)
     {
-        if (Restarts.IsLast(state, wanted) || wanted.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
+        if (Restarts.IsFinal(state, desired) || desired.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
-        var latest = tasks.Where(t => HasWorked(t) || TaskEnds.Counts(t)).MaxBy(t => t.Meta.CreatedAt);
-        return wanted.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !HasWorked(latest);
+        var latest = tasks.Where(t => HasWorked(t) || TaskEnds.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
+        return desired.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !HasWorked(latest);
     }
 
     private static DateTimeOffset LastChangeOf(StateSnapshot state, ServiceTask task) =>

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Safety;
 /// Detects database cluster members that a Compose file declares as separate services: same stack, same image, and
 /// each with one replica and its own writable data. A heuristic, so it may only delay a stop or rank nodes. Pure.
 /// </summary>
-internal static class MemberServices
+public static class MemberServices
 {
     /// <returns>the other members; empty if the service is not a member</returns>
     public static ImmutableArray<Service> OthersOf(StateSnapshot state, Service service)

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Finds the primary of a service from the reported results of its role probe. Pure.</summary>
-internal static class Primaries
+public static class Primaries
 {
     /// <summary>
     /// If several tasks pass the probe, the last promoted one wins: a partitioned primary still passes after a
@@ -11,10 +11,10 @@ internal static class Primaries
     /// </summary>
     /// <returns>null if no task passes the probe</returns>
     public static ServiceTask? Of(StateSnapshot state, ServiceId service) => state.TasksOf(service).Values
-        .Where(task => Passes(state, task))
+        .Where(task => PassesProbe(state, task))
         .MaxBy(task => (RankOf(state, task), task.PromotionIndex));
 
-    public static bool Passes(StateSnapshot state, ServiceTask task) =>
+    public static bool PassesProbe(StateSnapshot state, ServiceTask task) =>
         task is { Status: { IsPrimary: true, State: TaskState.Starting or TaskState.Running }, NodeId: { } node }
         && !task.IsIsolated && MayHostPrimary(state.Node(node));
 
@@ -35,7 +35,7 @@ internal static class Primaries
     }
 
     /// <summary>Whether this change of a task may change the result of <see cref="Of"/>.</summary>
-    public static bool Differ(ServiceTask before, ServiceTask after) =>
+    public static bool MayChange(ServiceTask before, ServiceTask after) =>
         before.Status.IsPrimary || after.Status.IsPrimary;
 
     private static int RankOf(StateSnapshot state, ServiceTask task)

@@ -15,7 +15,7 @@ internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> i
     /// <param name="tasks">tasks that stop together</param>
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IEnumerable<ServiceTask> tasks) => tasks
-        .Where(task => task.Status.Serves && Primaries.Passes(state, task))
+        .Where(task => task.Status.IsServing && Primaries.PassesProbe(state, task))
         .Select(task => ReasonOf(task.ServiceId)).FirstOrDefault(reason => reason is not null);
 
     private string? ReasonOf(ServiceId service)
@@ -23,8 +23,8 @@ internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> i
         if (_reasons.TryGetValue(service, out var known))
             return known;
         var members = state.TasksOf(service).Values.Where(task => task.Desired <= TaskState.Running).ToArray();
-        var primaries = members.Where(task => Primaries.Passes(state, task)).Select(task => task.Place).ToHashSet();
-        var standby = Array.Find(members, task => !primaries.Contains(task.Place) && isPending(task));
+        var primaries = members.Where(task => Primaries.PassesProbe(state, task)).Select(task => task.SlotKey).ToHashSet();
+        var standby = Array.Find(members, task => !primaries.Contains(task.SlotKey) && isPending(task));
         return _reasons[service] = standby is null ? null : $"the primary stops after {state.NameOf(standby)}";
     }
 }

@@ -16,12 +16,12 @@ internal sealed class ReadyReplicas
         {
             if (task.Desired > TaskState.Complete && !IsDrainedMember(state, task) && !IsLeavingNode(state, task))
                 continue;
-            slots.Add(task.Place);
+            slots.Add(task.SlotKey);
             // The status of a task on an unresponsive node may be outdated.
             if (!serves(task) || state.Node(task.NodeId!.Value) is not { IsReady: true })
                 IsInterruptedByHold |= task.Desired <= TaskState.Complete && VolumeHolds.Interrupts(state, task);
-            else if (!_ready.TryAdd(task.Place, [task]))
-                _ready[task.Place].Add(task);
+            else if (!_ready.TryAdd(task.SlotKey, [task]))
+                _ready[task.SlotKey].Add(task);
         }
         var replicas = service.Spec.Mode.IsPerNode ? 0 : (int)Math.Min(state.ReplicasOf(service), int.MaxValue);
         Expected = Math.Max(replicas, slots.Count);
@@ -42,20 +42,20 @@ internal sealed class ReadyReplicas
 
     public void Remove(ServiceTask task)
     {
-        if (!_ready.TryGetValue(task.Place, out var tasks))
+        if (!_ready.TryGetValue(task.SlotKey, out var tasks))
             return;
         tasks.RemoveAll(other => other.Id == task.Id);
         if (tasks.Count == 0)
-            _ready.Remove(task.Place);
+            _ready.Remove(task.SlotKey);
     }
 
     /// <summary>A global service's task on an excluded node is unavailable until it has ended.</summary>
     private static bool IsLeavingNode(StateSnapshot state, ServiceTask task) =>
-        task is { OnlyNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
+        task is { PinnedNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
         && RollingUpdate.IsStopping(state, task);
 
     /// <summary>A global service needs no task on a drained node, but a replica with data there is missing.</summary>
-    private static bool IsDrainedMember(StateSnapshot state, ServiceTask task) => task.OnlyNode is { } node
+    private static bool IsDrainedMember(StateSnapshot state, ServiceTask task) => task.PinnedNode is { } node
         && state.Node(node) is { Spec.Availability: Availability.Drain }
         && AvailabilityGate.HasBudget(state, task) && VolumeFailover.IsPinned(state, task);
 }

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Safety;
 /// The one way to stop, evict or suspend a task. A permit exists only if the <see cref="StopRules"/> of its cause allow
 /// the stop now. Pure: the methods return the changed task, which the caller proposes.
 /// </summary>
-internal sealed class StopPermit
+public sealed class StopPermit
 {
     private readonly StopCause _storedCause;
     private readonly DateTimeOffset _now;
@@ -43,7 +43,7 @@ internal sealed class StopPermit
     public ServiceTask Evict(ServiceTask task, string reason, TaskId? preemptor = null) => task with
     {
         Meta = task.Meta.Touched(_now),
-        Eviction = new Eviction { Reason = reason, At = _now, For = preemptor, StoredCause = _storedCause },
+        Eviction = new Eviction { Reason = reason, At = _now, Preemptor = preemptor, StoredCause = _storedCause },
     };
 
     public ServiceTask Suspend(ServiceTask task, Suspension suspension) =>
@@ -56,7 +56,7 @@ internal sealed class StopPermit
         task with
         {
             Meta = task.Meta.Touched(now),
-            Eviction = new Eviction { Reason = reason, At = now, Gentle = true, Drains = isDrain },
+            Eviction = new Eviction { Reason = reason, At = now, IsGraceful = true, IsDrain = isDrain },
         };
 
     public static ServiceTask CancelMove(ServiceTask task) => task with { Eviction = null };
@@ -65,12 +65,12 @@ internal sealed class StopPermit
     public static ServiceTask Retire(ServiceTask task)
     {
         Invariant.Require(
-            task.Status.State.IsTerminal() || task.Eviction is { Gentle: false }, "a live task needs a permit to stop");
+            task.Status.State.IsTerminal() || task.Eviction is { IsGraceful: false }, "a live task needs a permit to stop");
         return task.Desired < TaskState.Shutdown ? task with { Desired = TaskState.Shutdown } : task;
     }
 
     /// <summary>A new task that its node prepares, but does not start yet.</summary>
-    public static ServiceTask Held(ServiceTask created)
+    public static ServiceTask Prepared(ServiceTask created)
     {
         Invariant.Require(created.Meta.Version == 0, "only a new task is held");
         return created with { Desired = TaskState.Ready };

@@ -22,7 +22,7 @@ internal sealed class Candidate
         Node = node;
         Usage = usage;
         Capacity = Capacities.Of(node.Description, overcommit);
-        Tie = StableHash.Of(node.Id.Value);
+        TieBreaker = StableHash.Of(node.Id.Value);
         Slots = SlotsIn(node.Spec.Labels, LabelNames.Slots) ?? SlotsIn(node.Description.EngineLabels, ClassicSlotsLabel)
             ?? int.MaxValue;
         (IsDiskFull, IsUnderMemoryPressure) = (node.IsDiskFull, MemoryPressure.Of(node) is not null);
@@ -48,7 +48,7 @@ internal sealed class Candidate
     public NodeResources Capacity { get; }
 
     /// <summary>Stable across runs.</summary>
-    public ulong Tie { get; }
+    public ulong TieBreaker { get; }
 
     /// <summary>The task limit for new placements. The node may already run more: see <see cref="SlotsOf"/>.</summary>
     public int Slots { get; }

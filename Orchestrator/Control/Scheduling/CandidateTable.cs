@@ -49,7 +49,7 @@ internal sealed class CandidateTable
     public long NextGroup() => ++_groups;
 
     /// <returns>false if the set of nodes or the overcommit changed; the table must then be rebuilt</returns>
-    public bool TryFollow(StateSnapshot state, UsageSnapshot? usage = null)
+    public bool TryAdvance(StateSnapshot state, UsageSnapshot? usage = null)
     {
         if (state.Nodes.Count != Count || OvercommitOf(state) != _overcommit)
             return false;
@@ -62,7 +62,7 @@ internal sealed class CandidateTable
             while (hasUsage && string.CompareOrdinal(usages.Current.Key, node.Key) < 0)
                 hasUsage = usages.MoveNext();
             var reserved = hasUsage && usages.Current.Key == node.Key ? usages.Current.Value : NodeUsage.None;
-            if (!TryFollow(at++, node, reserved))
+            if (!TryAdvance(at++, node, reserved))
                 return false;
         }
         return true;
@@ -70,7 +70,7 @@ internal sealed class CandidateTable
 
     private static double OvercommitOf(StateSnapshot state) => state.Cluster?.Spec.Overcommit ?? 0;
 
-    private bool TryFollow(int at, Node node, NodeUsage usage)
+    private bool TryAdvance(int at, Node node, NodeUsage usage)
     {
         var candidate = _candidates[at];
         if (!ReferenceEquals(candidate.Node, node))

@@ -24,7 +24,7 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
         var (fitting, refusals) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());
         foreach (var candidate in table.All)
             if ((extraFilter(candidate.Node)
-                ?? NodeFilters.All.FirstRefusal(group, candidate)?.Detail(group, candidate).What) is { } reason)
+                ?? NodeFilters.All.FirstRefusal(group, candidate)?.Detail(group, candidate).Problem) is { } reason)
                 refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
             else
                 fitting.Add(candidate);
@@ -39,5 +39,5 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
     }
 
     public static bool MeetsConstraints(Node node, ServiceSpec spec) =>
-        ParsedConstraints.Of(spec).Hard.All(constraint => constraint?.Holds(node) == true);
+        ParsedConstraints.Of(spec).Hard.All(constraint => constraint?.Matches(node) == true);
 }

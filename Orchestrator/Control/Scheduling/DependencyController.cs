@@ -28,7 +28,7 @@ public sealed class DependencyController : IController
         var shared = state.Tasks.GetValueOrDefault(key);
         var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
         var evictions = state.SharersOf(new TaskId(key)).Values
-            .Where(sharer => SharedTasks.IsStaying(sharer) && !SharedTasks.IsThere(shared, sharer))
+            .Where(sharer => SharedTasks.IsStaying(sharer) && !SharedTasks.IsActiveFor(shared, sharer))
             .Select(sharer => Change.Update(permit.Evict(sharer, ReasonOf(sharer, key, state))));
         var parts = evictions.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. part] });
@@ -48,7 +48,7 @@ public sealed class DependencyController : IController
     private static string ReasonOf(ServiceTask sharer, string lost, StateSnapshot state)
     {
         var serviceName = sharer.Grant!.Shared.First(shared => shared.TaskId.Value == lost).Service;
-        var resource = Dependencies.Of(state.SpecOf(sharer)).First(each => each.Service == serviceName).What;
+        var resource = Dependencies.Of(state.SpecOf(sharer)).First(each => each.Service == serviceName).Description;
         var name = state.Tasks.TryGetValue(lost, out var task) ? state.NameOf(task) : serviceName;
         return $"{name}, whose {resource} this task shares, has stopped or moved";
     }

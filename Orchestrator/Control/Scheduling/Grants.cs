@@ -11,12 +11,12 @@ internal static class Grants
     private const uint LastEphemeral = 60_999;
 
     /// <summary>Sorted by end: the range that ends first chooses first, since the others have more options.</summary>
-    /// <param name="areChosen">
+    /// <param name="assignsPorts">
     /// also chooses unspecified ports. The engine normally does, but not for tasks with their own addresses.
     /// </param>
-    public static IEnumerable<PortConfig> RangesOf(EndpointSpec endpoint, bool areChosen) => endpoint.Ports
+    public static IEnumerable<PortConfig> RangesOf(EndpointSpec endpoint, bool assignsPorts) => endpoint.Ports
         .Where(port => port.Mode == PublishMode.Host)
-        .Select(port => areChosen && port.Published == 0
+        .Select(port => assignsPorts && port.Published == 0
             ? port with { Published = FirstEphemeral, PublishedEnd = LastEphemeral }
             : port)
         .Where(port => port.PublishedEnd > port.Published)

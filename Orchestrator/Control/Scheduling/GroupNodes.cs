@@ -14,7 +14,7 @@ namespace Orchestrator.Control.Scheduling;
 internal sealed class GroupNodes
 {
     /// <summary>With this many failures within <see cref="FailureWindow"/>, a node ranks last.</summary>
-    public const int ManyFailures = 3;
+    public const int FailureThreshold = 3;
 
     /// <summary>
     /// The usage strategy adds this load to a node that has all other tasks of the service, and a proportional part to
@@ -33,21 +33,21 @@ internal sealed class GroupNodes
     /// <summary>Per node, the number of other services of the same database cluster; null if there are none.</summary>
     private readonly Dictionary<Candidate, int>? _members;
 
-    public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation neighbours, RunNetworks networks)
+    public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation colocation, RunNetworks networks)
     {
         (Request, _table, _group, Networks) = (request, table, table.NextGroup(), networks);
         if (request.Strategy == SchedulingStrategy.Usage)
         {
-            table.Loads.Activate(neighbours.Placed);
+            table.Loads.Activate(colocation.Placed);
             request.Demand = table.Loads.DemandOf(request);
         }
-        (_affinities, _dependencies) = (neighbours.AffinitiesOf(request), neighbours.DependenciesOf(request));
+        (_affinities, _dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
-            foreach (var node in _affinities.NodesApart())
+            foreach (var node in _affinities.DistinctNodes())
                 Track(table[node]);
         foreach (var node in _dependencies.NodesOfFirst())
             Track(table[node]);
-        foreach (var node in neighbours.NodesOfMembers(request))
+        foreach (var node in colocation.NodesOfMembers(request))
         {
             _members ??= [];
             _members[Track(node)] = _members.GetValueOrDefault(node) + 1;
@@ -146,7 +146,7 @@ internal sealed class GroupNodes
     public bool IsKnown(Candidate candidate) => candidate.HasStateFor(_group);
 
     /// <summary>Only <see cref="Known"/> nodes can satisfy the affinities or dependencies.</summary>
-    public bool IsBound => _affinities.AreBound || !_dependencies.IsEmpty;
+    public bool RequiresMatch => _affinities.RequireMatch || !_dependencies.IsEmpty;
 
     public bool MeetsAffinities(Candidate candidate) => _affinities.AreMet(candidate);
 
@@ -160,7 +160,7 @@ internal sealed class GroupNodes
 
     public GroupRank RankOf(Candidate candidate) =>
         RankOf(candidate, NodeRank.Of(Request, candidate),
-            _affinities.UnmetWishes(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0));
+            _affinities.UnmetSoftCount(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0));
 
     /// <summary>The rank of a node without group-specific state.</summary>
     /// <param name="rank">its rank in the pool</param>
@@ -178,7 +178,7 @@ internal sealed class GroupNodes
                 Share = rank.Share + (AllReplicasPenalty * StayingOn(candidate) / Math.Max(1, Request.Replicas - 1)),
             };
         return new GroupRank(
-            failures >= ManyFailures ? failures : 0,
+            failures >= FailureThreshold ? failures : 0,
             rank.Unmet + unmet,
             (spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0)
                 + (_members?.GetValueOrDefault(candidate) ?? 0),

@@ -21,7 +21,7 @@ internal static class NeededPlugins
     }
 
     /// <summary>If an engine lists no plugin of this kind, the plugin is assumed to be present.</summary>
-    public static bool IsThere(string wanted, ImmutableArray<string> plugins)
+    public static bool IsInstalled(string wanted, ImmutableArray<string> plugins)
     {
         var kind = wanted[..(wanted.IndexOf('/') + 1)];
         return !plugins.Any(plugin => plugin.StartsWith(kind, StringComparison.Ordinal))

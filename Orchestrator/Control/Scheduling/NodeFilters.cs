@@ -104,7 +104,7 @@ internal static class NodeFilters
 
     public static ImmutableArray<NodeFilter> Fixed { get; } = Of(FilterScope.Fixed);
 
-    public static ImmutableArray<NodeFilter> Room { get; } = Of(FilterScope.Capacity);
+    public static ImmutableArray<NodeFilter> Capacity { get; } = Of(FilterScope.Capacity);
 
     public static ImmutableArray<NodeFilter> Group { get; } = Of(FilterScope.Group);
 
@@ -162,7 +162,7 @@ internal static class NodeFilters
     private static bool MeetsConstraints(GroupNodes group, Candidate candidate)
     {
         foreach (var constraint in group.Request.Constraints)
-            if (constraint?.Holds(candidate.Node) != true)
+            if (constraint?.Matches(candidate.Node) != true)
                 return false;
         return true;
     }
@@ -178,10 +178,10 @@ internal static class NodeFilters
     private static bool HasPlugins(GroupNodes group, Candidate candidate) =>
         group.Request.Plugins.IsEmpty
         || candidate.Node.Description.Plugins.IsEmpty
-        || group.Request.Plugins.All(wanted => NeededPlugins.IsThere(wanted, candidate.Node.Description.Plugins));
+        || group.Request.Plugins.All(wanted => NeededPlugins.IsInstalled(wanted, candidate.Node.Description.Plugins));
 
     private static bool CanBeEncrypted(GroupNodes group, Candidate candidate) =>
-        group.Request.EncryptedNetwork is null || group.Networks.Open.IsEmpty;
+        group.Request.EncryptedNetwork is null || group.Networks.UnencryptedNodes.IsEmpty;
 
     private static bool HasAddresses(GroupNodes group, Candidate candidate) =>
         group.Request.Networks.IsEmpty || group.Networks.FirstFull(group.Request.Networks) is null;
@@ -198,7 +198,7 @@ internal static class NodeFilters
     /// <summary>Version 0.1 reports no networking, and version 0.2 supports no extra subnets.</summary>
     private static bool SupportsNetworks(GroupNodes group, Candidate candidate)
     {
-        if (!group.Request.NamesNetworks)
+        if (!group.Request.UsesNetworks)
             return true;
         if (group.Request.Networks.IsEmpty)
             return candidate.Node.Description.Networking is not null;
@@ -208,13 +208,13 @@ internal static class NodeFilters
     }
 
     private static bool SupportsPullPolicy(GroupNodes group, Candidate candidate) =>
-        Can(AgentAbilities.PullPolicies, group, candidate);
+        Supports(AgentAbilities.PullPolicies, group, candidate);
 
     private static bool SupportsFiles(GroupNodes group, Candidate candidate) =>
-        Can(AgentAbilities.TaskFiles, group, candidate);
+        Supports(AgentAbilities.TaskFiles, group, candidate);
 
     private static bool SupportsConditions(GroupNodes group, Candidate candidate) =>
-        Can(AgentAbilities.Conditions, group, candidate)
+        Supports(AgentAbilities.Conditions, group, candidate)
         || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
 
     /// <returns>the first feature that the tasks need and the node's version lacks; null if there is none</returns>
@@ -243,7 +243,7 @@ internal static class NodeFilters
                 request.Needs & ~node.Abilities & ~AgentAbilities.PullPolicies, request.Spec),
         };
 
-        bool Lacks(AgentAbilities ability) => !Can(ability, group, candidate);
+        bool Lacks(AgentAbilities ability) => !Supports(ability, group, candidate);
     }
 
     private static string? PodFeatureOf(SchedulingRequest request)
@@ -256,7 +256,7 @@ internal static class NodeFilters
     }
 
     /// <summary>The node has the ability, or the tasks do not need it.</summary>
-    private static bool Can(AgentAbilities ability, GroupNodes group, Candidate candidate) =>
+    private static bool Supports(AgentAbilities ability, GroupNodes group, Candidate candidate) =>
         (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;
 
     private static bool HasPortsFree(GroupNodes group, Candidate candidate)

@@ -27,7 +27,7 @@ internal sealed class NodePool
         (_request, _table, _seen) = (group.Request, table, table.Journal.Count);
         (_epoch, _seenLoads) = (table.Loads.Epoch, table.Loads.Changes.Count);
         _positions = new int[table.Count];
-        Array.Fill(_positions, RankedNodes.Nowhere);
+        Array.Fill(_positions, RankedNodes.Absent);
         _leaves = new PlacementBranch?[table.Count];
         Root = new PlacementBranch(_positions);
         var leaves = new HashSet<PlacementBranch>();
@@ -37,13 +37,13 @@ internal sealed class NodePool
                 continue;
             var leaf = LeafFor(candidate);
             _leaves[candidate.Index] = leaf;
-            if (!NodeFilters.Room.PassAll(group, candidate))
+            if (!NodeFilters.Capacity.PassAll(group, candidate))
                 continue;
             leaf.Nodes.Append(candidate.Index, NodeRank.Of(_request, candidate));
             leaves.Add(leaf);
         }
         foreach (var leaf in leaves)
-            leaf.Nodes.Order();
+            leaf.Nodes.Heapify();
     }
 
     public PlacementBranch Root { get; }
@@ -51,7 +51,7 @@ internal sealed class NodePool
     /// <summary>The number of nodes in the heaps, excluding parked ones.</summary>
     public int Count => CountOf(Root);
 
-    public bool Holds(Candidate candidate) => _positions[candidate.Index] != RankedNodes.Nowhere;
+    public bool Contains(Candidate candidate) => _positions[candidate.Index] != RankedNodes.Absent;
 
     /// <summary>Null if the node fails the fixed filters.</summary>
     public PlacementBranch? LeafOf(Candidate candidate) => _leaves[candidate.Index];
@@ -93,7 +93,7 @@ internal sealed class NodePool
     public void Restore(GroupNodes group)
     {
         foreach (var node in _parked)
-            if (_positions[node] == RankedNodes.Nowhere && NodeFilters.Room.PassAll(group, _table[node]))
+            if (_positions[node] == RankedNodes.Absent && NodeFilters.Capacity.PassAll(group, _table[node]))
                 _leaves[node]?.Nodes.Push(node, NodeRank.Of(_request, _table[node]));
         _parked.Clear();
     }
@@ -113,7 +113,7 @@ internal sealed class NodePool
 
     private void Rerank(int node)
     {
-        if (_positions[node] != RankedNodes.Nowhere)
+        if (_positions[node] != RankedNodes.Absent)
             _leaves[node]!.Nodes.Update(node, NodeRank.Of(_request, _table[node]));
     }
 
@@ -135,7 +135,7 @@ internal sealed class NodePool
     /// <summary>Handles a change of the node itself, as opposed to its usage.</summary>
     private void Replace(GroupNodes group, Candidate candidate)
     {
-        if (_positions[candidate.Index] != RankedNodes.Nowhere)
+        if (_positions[candidate.Index] != RankedNodes.Absent)
             _leaves[candidate.Index]!.Nodes.Remove(candidate.Index);
         _leaves[candidate.Index] = NodeFilters.Fixed.PassAll(group, candidate) ? LeafFor(candidate) : null;
         if (_leaves[candidate.Index] is not null)
@@ -145,8 +145,8 @@ internal sealed class NodePool
     private void Reevaluate(GroupNodes group, Candidate candidate)
     {
         var nodes = _leaves[candidate.Index]!.Nodes;
-        var isInHeap = _positions[candidate.Index] != RankedNodes.Nowhere;
-        if (!NodeFilters.Room.PassAll(group, candidate))
+        var isInHeap = _positions[candidate.Index] != RankedNodes.Absent;
+        if (!NodeFilters.Capacity.PassAll(group, candidate))
         {
             if (isInHeap)
                 nodes.Remove(candidate.Index);

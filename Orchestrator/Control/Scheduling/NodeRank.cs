@@ -7,21 +7,21 @@ namespace Orchestrator.Control.Scheduling;
 /// for the usage strategy, the node's load after placement
 /// </param>
 /// <param name="Tasks">negative for binpack</param>
-internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong Tie) : IComparable<NodeRank>
+internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong TieBreaker) : IComparable<NodeRank>
 {
-    private const double Whole = 1_000_000;
+    private const double Scale = 1_000_000;
 
     /// <summary>In the unit of <see cref="Share"/>.</summary>
-    public const double OnePercent = Whole / 100;
+    public const double OnePercent = Scale / 100;
 
     public static NodeRank Of(SchedulingRequest request, Candidate candidate)
     {
         if (request.Demand is { } demand)
-            return new(request.UnmetWishes(candidate.Node), candidate.Load!.ScoreWith(demand.Size),
-                candidate.Usage.Tasks, candidate.Tie);
+            return new(request.UnmetSoftCount(candidate.Node), candidate.Load!.ScoreWith(demand.Size),
+                candidate.Usage.Tasks, candidate.TieBreaker);
         var sign = request.Strategy == SchedulingStrategy.Binpack ? -1 : 1;
-        return new(request.UnmetWishes(candidate.Node), sign * ShareAfter(request, candidate),
-            sign * candidate.Usage.Tasks, candidate.Tie);
+        return new(request.UnmetSoftCount(candidate.Node), sign * ShareAfter(request, candidate),
+            sign * candidate.Usage.Tasks, candidate.TieBreaker);
     }
 
     public int CompareTo(NodeRank other)
@@ -30,7 +30,7 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
             return Unmet.CompareTo(other.Unmet);
         if (Share != other.Share)
             return Share.CompareTo(other.Share);
-        return Tasks != other.Tasks ? Tasks.CompareTo(other.Tasks) : Tie.CompareTo(other.Tie);
+        return Tasks != other.Tasks ? Tasks.CompareTo(other.Tasks) : TieBreaker.CompareTo(other.TieBreaker);
     }
 
     /// <summary>As in classic Swarm, only requested resources count. Without any, the task count decides.</summary>
@@ -40,36 +40,36 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
     }
 
     /// <summary>Millionths reserved after placement; 0 if the resource is not requested.</summary>
-    public static long CpuAfter(SchedulingRequest request, Candidate candidate) => PartOf(
+    public static long CpuAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
         request.NanoCpus, candidate.Usage.NanoCpus, candidate.Capacity.NanoCpus);
 
     /// <inheritdoc cref="CpuAfter"/>
-    public static long MemoryAfter(SchedulingRequest request, Candidate candidate) => PartOf(
+    public static long MemoryAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
         request.MemoryBytes, candidate.Usage.MemoryBytes, candidate.Capacity.MemoryBytes);
 
-    private static long PartOf(long wanted, long used, long capacity) =>
-        wanted == 0 || capacity <= 0 ? 0 : (long)(Whole * (used + wanted) / capacity);
+    private static long ShareOf(long wanted, long used, long capacity) =>
+        wanted == 0 || capacity <= 0 ? 0 : (long)(Scale * (used + wanted) / capacity);
 }
 
 /// <summary>A node's rank for the next task of one group.</summary>
 /// <param name="Failures">the service's recent failures on the node; 0 below the threshold</param>
 /// <param name="Unmet">violated soft constraints and soft affinities</param>
 /// <param name="TasksOfService">0 if the strategy ignores it</param>
-internal readonly record struct GroupRank(int Failures, int Unmet, int TasksOfService, NodeRank Rest)
+internal readonly record struct GroupRank(int Failures, int Unmet, int TasksOfService, NodeRank PoolRank)
     : IComparable<GroupRank>
 {
     public int CompareTo(GroupRank other)
     {
-        var order = CompareGrade(other);
+        var order = ComparePenalties(other);
         if (order != 0)
             return order;
         return TasksOfService != other.TasksOfService
             ? TasksOfService.CompareTo(other.TasksOfService)
-            : Rest.CompareTo(other.Rest);
+            : PoolRank.CompareTo(other.PoolRank);
     }
 
     /// <summary>Compares the criteria that take precedence over spreading across branches.</summary>
-    public int CompareGrade(GroupRank other) =>
+    public int ComparePenalties(GroupRank other) =>
         Failures != other.Failures ? Failures.CompareTo(other.Failures) : Unmet.CompareTo(other.Unmet);
 }
 
@@ -80,7 +80,7 @@ internal readonly record struct BranchRank(GroupRank Best, int Tasks) : ICompara
 {
     public int CompareTo(BranchRank other)
     {
-        var order = Best.CompareGrade(other.Best);
+        var order = Best.ComparePenalties(other.Best);
         if (order != 0)
             return order;
         return Tasks != other.Tasks ? Tasks.CompareTo(other.Tasks) : Best.CompareTo(other.Best);

@@ -16,12 +16,12 @@ internal sealed record ParsedConstraints(ImmutableArray<Constraint?> Hard, Immut
 
     public static ParsedConstraints Of(ServiceSpec spec)
     {
-        var carried = PlacementLabels.ConstraintsOf(spec);
-        if (carried.IsEmpty && spec.Template.Placement is null or { Constraints.IsEmpty: true })
+        var classic = PlacementLabels.ConstraintsOf(spec);
+        if (classic.IsEmpty && spec.Template.Placement is null or { Constraints.IsEmpty: true })
             return None;
         var hard = ImmutableArray.CreateBuilder<Constraint?>();
         var soft = ImmutableArray.CreateBuilder<Constraint>();
-        foreach (var text in (spec.Template.Placement?.Constraints ?? []).AddRange(carried))
+        foreach (var text in (spec.Template.Placement?.Constraints ?? []).AddRange(classic))
         {
             var constraint = Parse(text);
             if (constraint is { IsSoft: true })

@@ -3,10 +3,10 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Whether a node is eligible for a spec's tasks, ignoring free capacity.</summary>
-internal static class PlacementFit
+public static class PlacementFit
 {
     /// <returns>why the node is ineligible; null if it is eligible</returns>
-    public static string? ReasonAgainst(Node node, ServiceSpec spec)
+    public static string? RejectionOf(Node node, ServiceSpec spec)
     {
         var name = node.Description.Hostname;
         if (node.Spec.Availability == Availability.Drain)
@@ -24,7 +24,7 @@ internal static class PlacementFit
     private static string? FirstUnmet(Node node, ServiceSpec spec)
     {
         foreach (var constraint in ParsedConstraints.Of(spec).Hard)
-            if (constraint?.Holds(node) != true)
+            if (constraint?.Matches(node) != true)
                 return constraint?.Text ?? "an invalid constraint";
         return null;
     }

@@ -62,7 +62,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
     }
 
     private bool IsBound(ServiceTask task, NodeId node, GroupNodes group) =>
-        task.OnlyNode is not null || !group.Request.Dependencies.IsEmpty
+        task.PinnedNode is not null || !group.Request.Dependencies.IsEmpty
         || LocalData.KindOn(state, task, node) == LocalDataKind.Bound;
 
     private bool HasAlternative(GroupNodes group)
@@ -70,7 +70,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         foreach (var candidate in table.All)
             if (candidate is { IsUnderMemoryPressure: false, IsDiskFull: false }
                 && NodeFilters.Fixed.PassAll(group, candidate)
-                && NodeFilters.Room.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate))
+                && NodeFilters.Capacity.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate))
                 return true;
         return false;
     }

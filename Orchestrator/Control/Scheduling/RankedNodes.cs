@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Scheduling;
 internal sealed class RankedNodes(int[] positions)
 {
     /// <summary>The position of a node that is in no heap.</summary>
-    public const int Nowhere = -1;
+    public const int Absent = -1;
 
     private (NodeRank Rank, int Node)[] _heap = new (NodeRank, int)[4];
 
@@ -15,7 +15,7 @@ internal sealed class RankedNodes(int[] positions)
 
     public NodeRank TopRank => _heap[0].Rank;
 
-    /// <summary>Does not restore the heap order: call <see cref="Order"/> afterwards.</summary>
+    /// <summary>Does not restore the heap order: call <see cref="Heapify"/> afterwards.</summary>
     public void Append(int node, NodeRank rank)
     {
         if (Count == _heap.Length)
@@ -24,7 +24,7 @@ internal sealed class RankedNodes(int[] positions)
         positions[node] = Count++;
     }
 
-    public void Order()
+    public void Heapify()
     {
         for (var at = (Count / 2) - 1; at >= 0; at--)
             SiftDown(at);
@@ -47,7 +47,7 @@ internal sealed class RankedNodes(int[] positions)
     public void Remove(int node)
     {
         var at = positions[node];
-        positions[node] = Nowhere;
+        positions[node] = Absent;
         var last = _heap[--Count];
         if (at == Count)
             return;

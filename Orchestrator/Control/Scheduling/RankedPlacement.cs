@@ -95,7 +95,7 @@ internal sealed class RankedPlacement
 
     private void EnqueueKnown()
     {
-        _unknown = _pool.Count - _group.Known.Count(_pool.Holds);
+        _unknown = _pool.Count - _group.Known.Count(_pool.Contains);
         if (_group.Request.Branches.IsEmpty)
         {
             _pool.Root.Enter(_group.Group);
@@ -128,11 +128,11 @@ internal sealed class RankedPlacement
         }
     }
 
-    private bool HasUnknown(PlacementBranch leaf) => _unknown > 0 && leaf.Nodes.Count > 0 && !_group.IsBound;
+    private bool HasUnknown(PlacementBranch leaf) => _unknown > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
 
     private bool IsUnknownAndFits(Candidate candidate) =>
         !_group.IsKnown(candidate) && NodeFilters.Group.PassAll(_group, candidate);
 
     private bool Fits(Candidate candidate) =>
-        NodeFilters.Room.PassAll(_group, candidate) && NodeFilters.Group.PassAll(_group, candidate);
+        NodeFilters.Capacity.PassAll(_group, candidate) && NodeFilters.Group.PassAll(_group, candidate);
 }

@@ -52,18 +52,18 @@ internal sealed class RetainedResources
     public void LendTo(ServiceId service, Func<ServiceTask, bool> isDue)
     {
         foreach (var entry in _lent.Where(entry => !_placed.Contains(entry.For.Id)))
-            Count(entry, true);
+            SetCounted(entry, true);
         _lent.Clear();
         foreach (var entry in _byService.GetValueOrDefault(service) ?? [])
         {
             if (!entry.IsCounted || entry.For.NodeId is not null || !isDue(entry.For))
                 continue;
-            Count(entry, false);
+            SetCounted(entry, false);
             _lent.Add(entry);
         }
     }
 
-    public void NotePlaced(ServiceTask task)
+    public void MarkPlaced(ServiceTask task)
     {
         if (_lent.Count > 0)
             _placed.Add(task.Id);
@@ -115,14 +115,14 @@ internal sealed class RetainedResources
             || !PlacementFit.Allows(node.Node, _state.SpecOf(task)))
             return;
         var retained = new Retained(task, stopped, node);
-        Count(retained, true);
+        SetCounted(retained, true);
         // Resources kept for a task that shares another task's network or volumes must not block that other task.
         foreach (var owner in AvailabilityGate.WithOwners(_state, stopped))
             if (!_byService.TryAdd(owner.ServiceId, [retained]))
                 _byService[owner.ServiceId].Add(retained);
     }
 
-    private void Count(Retained entry, bool isCounted)
+    private void SetCounted(Retained entry, bool isCounted)
     {
         entry.IsCounted = isCounted;
         entry.Node.Usage = entry.Node.Usage.WithTask(_state.SpecOf(entry.Stopped), entry.Stopped, isCounted ? +1 : -1);

@@ -12,7 +12,7 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
     private readonly GatewayPlacement _gateway = GatewayPorts.PlacementOf(state);
     private ImmutableArray<Node>? _unencrypted;
 
-    public ImmutableArray<Node> Open => _unencrypted ??= NoEncryption.Of(state);
+    public ImmutableArray<Node> UnencryptedNodes => _unencrypted ??= NoEncryption.Of(state);
 
     /// <summary>The first of the networks that has no address left.</summary>
     public SwarmNetwork? FirstFull(ImmutableArray<SwarmNetwork> networks)
@@ -25,7 +25,7 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
 
     public string RemedyFor(SwarmNetwork full) => NetworkGrowth.RemedyFor(state, full);
 
-    public ImmutableArray<NetworkAddress> Take(ImmutableArray<SwarmNetwork> networks) =>
+    public ImmutableArray<NetworkAddress> AllocateAddresses(ImmutableArray<SwarmNetwork> networks) =>
         [.. networks.Select(addresses.Take)];
 
     /// <summary>The service that publishes the port on every node, on any address or through a domain.</summary>

@@ -60,12 +60,12 @@ public sealed class Scheduler
 
     /// <param name="now">the end of the window for recent task failures</param>
     /// <param name="seed">for the random strategy</param>
-    /// <param name="happened">the events since the last decision; tasks that await other events are skipped</param>
+    /// <param name="occurred">the events since the last decision; tasks that await other events are skipped</param>
     public SchedulingDecision Decide(
-        StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents happened = WakeEvents.All,
+        StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents occurred = WakeEvents.All,
         UsageSnapshot? usage = null)
     {
-        if (_table is null || _pools is null || !_table.TryFollow(state, usage))
+        if (_table is null || _pools is null || !_table.TryAdvance(state, usage))
             _pools = new NodePools(_table = new CandidateTable(state, usage));
         _pools.Trim();
         var tasks = state.UnplacedTasks.ToArray();
@@ -78,12 +78,12 @@ public sealed class Scheduler
         _waiting = [];
         var hasQueues = QueueShares.AreEnabled(state);
         // Forming a group is expensive, and only fair-share queues need the groups that stay pending.
-        var groups = GroupsOf(tasks, state, skip: range => !hasQueues && CanSkip(range, happened));
+        var groups = GroupsOf(tasks, state, skip: range => !hasQueues && CanSkip(range, occurred));
         if (hasQueues)
         {
             var queues = new QueueRun(state, run, tasks, groups, _waiting);
             // Groups that await queue events are always retried: each decision must reserve their capacity again.
-            groups.RemoveAll(group => CanSkip(group.From..group.To, happened | WakeEvents.Queues));
+            groups.RemoveAll(group => CanSkip(group.From..group.To, occurred | WakeEvents.Queues));
             PackLargestFirst(groups, _table);
             queues.Place(groups);
         }
@@ -123,10 +123,10 @@ public sealed class Scheduler
     /// A group that may preempt is always retried, because each decision must reserve the freed capacity again.
     /// </summary>
     private bool StaysPending(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
-        Dictionary<(ServiceId Service, ulong Revision), WakeEvents> previous, WakeEvents happened)
+        Dictionary<(ServiceId Service, ulong Revision), WakeEvents> previous, WakeEvents occurred)
     {
         var key = (group[0].ServiceId, group[0].Revision);
-        if (!previous.TryGetValue(key, out var wakes) || (wakes & happened) != 0
+        if (!previous.TryGetValue(key, out var wakes) || (wakes & occurred) != 0
             || Priority.Of(state, group[0]).MayEvict)
             return false;
         foreach (var task in group)

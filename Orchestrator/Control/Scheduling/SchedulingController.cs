@@ -87,7 +87,7 @@ public sealed class SchedulingController : IController
             .Where(refusal => (refusal.Task.Status.Error != refusal.Reason
                 || refusal.Task.Nomination != refusal.Nomination) && !preemptors.Contains(refusal.Task.Id))
             .Chunk(MaxReasonsPerPart)
-            .Select(part => Explain(part, context.Now));
+            .Select(part => StoreReasons(part, context.Now));
         return new ControllerDecision([.. placed, .. preempted, .. refused], decision.WakeAt);
     }
 
@@ -142,7 +142,7 @@ public sealed class SchedulingController : IController
     private static Refused RefusalOf(ServiceTask task, SchedulingDecision decision) =>
         decision.Refused.First(refused => refused.Task.Id == task.Id);
 
-    private static Transaction Explain(Refused[] part, DateTimeOffset now) =>
+    private static Transaction StoreReasons(Refused[] part, DateTimeOffset now) =>
         new() { Changes = [.. part.Select(refused => WithReason(refused, now))] };
 
     /// <summary>Keeps the status timestamp, which records since when the task is pending.</summary>

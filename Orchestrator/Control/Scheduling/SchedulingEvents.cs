@@ -94,7 +94,7 @@ internal static class SchedulingEvents
     {
         if (node is null)
             return WakeEvents.NodeNetworks | WakeEvents.Volumes | WakeEvents.Queues; // its tasks end separately
-        if (old is null || (node.TakesTasks && !old.TakesTasks))
+        if (old is null || (node.IsSchedulable && !old.IsSchedulable))
             return WakeEvents.All;
         var (current, previous) = (node.Description, old.Description);
         if (current.Abilities != previous.Abilities)
@@ -102,7 +102,7 @@ internal static class SchedulingEvents
         var events = WakeEvents.None;
         if (!Same(current.Resources, previous.Resources) || !Same(current.Reserved, previous.Reserved))
             events |= WakeEvents.Capacity;
-        if (node.TakesTasks != old.TakesTasks || QueueShares.IsCounted(node) != QueueShares.IsCounted(old))
+        if (node.IsSchedulable != old.IsSchedulable || QueueShares.IsCounted(node) != QueueShares.IsCounted(old))
             events |= WakeEvents.Queues;
         if (AttributesDiffer(node, old))
             events |= WakeEvents.NodeLabels;
@@ -120,7 +120,7 @@ internal static class SchedulingEvents
 
     /// <summary>Whether a change to the node may affect its eligibility for tasks.</summary>
     public static bool MayChangeFit(Node node, Node old) =>
-        AttributesDiffer(node, old) || node.TakesTasks != old.TakesTasks;
+        AttributesDiffer(node, old) || node.IsSchedulable != old.IsSchedulable;
 
     private static bool Same(NodeResources first, NodeResources other) =>
         first.NanoCpus == other.NanoCpus && first.MemoryBytes == other.MemoryBytes

@@ -10,9 +10,9 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>The node requirements of a group of identical tasks, computed once.</summary>
-internal sealed class SchedulingRequest
+public sealed class SchedulingRequest
 {
-    private static readonly NodeResources Nothing = new();
+    private static readonly NodeResources NoResources = new();
 
     private readonly NodeResources _reserved;
 
@@ -20,10 +20,10 @@ internal sealed class SchedulingRequest
     {
         (Service, Revision, Spec) = (service, revision, spec);
         var current = state.Service(service) is { } stored ? state.ScaledSpecOf(stored) : spec;
-        _reserved = spec.Template.TotalReservations() ?? Nothing;
+        _reserved = spec.Template.TotalReservations() ?? NoResources;
         Generic = [.. _reserved.Generic.Where(resource => resource.Count != 0)];
         var constraints = ParsedConstraints.Of(spec);
-        (Constraints, Wishes) = (constraints.Hard, constraints.Soft);
+        (Constraints, SoftConstraints) = (constraints.Hard, constraints.Soft);
         var placement = spec.Template.Placement;
         Platforms = placement?.Platforms ?? [];
         MaxReplicasPerNode = placement?.MaxReplicasPerNode ?? 0;
@@ -31,7 +31,7 @@ internal sealed class SchedulingRequest
         Ports = spec.Endpoint is null ? [] : [.. HostPort.Of(spec)];
         Networks = state.NetworksOf(spec);
         EncryptedNetwork = Networks.FirstOrDefault(static network => network.Spec.IsEncrypted);
-        PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
+        PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, assignsPorts: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
         Needs = OptionRules.RequiredAbilities(spec, current) | AbilitiesFor(spec, state);
@@ -43,7 +43,7 @@ internal sealed class SchedulingRequest
         Dependencies = Core.Model.Dependencies.Of(spec);
         // Changing the strategy replaces no tasks, so their revision may name an earlier one.
         Strategy = StrategyOf(current, state);
-        Replicas = (int)Math.Min(int.MaxValue, current.Mode.AtOnce);
+        Replicas = (int)Math.Min(int.MaxValue, current.Mode.Concurrency);
         LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
             !NodeNetworks.Has(attachment.Network)
                 && state.Network(new(attachment.Network))?.IsVisibleIn(spec.Namespace) != true)?.Network;
@@ -65,7 +65,7 @@ internal sealed class SchedulingRequest
     public SchedulingStrategy Strategy { get; }
 
     /// <summary>Only for the usage strategy. <see cref="GroupNodes"/> sets it from the run's snapshot.</summary>
-    public TaskDemand? Demand { get; set; }
+    internal TaskDemand? Demand { get; set; }
 
     /// <summary>How many tasks the service runs at once.</summary>
     public int Replicas { get; }
@@ -84,7 +84,7 @@ internal sealed class SchedulingRequest
     /// </summary>
     public ImmutableArray<Constraint?> Constraints { get; }
 
-    public ImmutableArray<Constraint> Wishes { get; }
+    public ImmutableArray<Constraint> SoftConstraints { get; }
 
     public ImmutableArray<Platform> Platforms { get; }
 
@@ -105,7 +105,7 @@ internal sealed class SchedulingRequest
     public string? LostNetwork { get; }
 
     /// <summary>The node must support networking, even for node-local networks.</summary>
-    public bool NamesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
+    public bool UsesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
 
     /// <summary>The features that the node's agent must support.</summary>
     public AgentAbilities Needs { get; }
@@ -125,16 +125,16 @@ internal sealed class SchedulingRequest
     public string BranchOf(Node node, int level) => Branches[level].ValueOf(node) ?? "";
 
     /// <summary>The number of soft constraints that the node violates.</summary>
-    public int UnmetWishes(Node node)
+    public int UnmetSoftCount(Node node)
     {
         var unmet = 0;
-        foreach (var soft in Wishes)
-            unmet += soft.Holds(node) ? 0 : 1;
+        foreach (var soft in SoftConstraints)
+            unmet += soft.Matches(node) ? 0 : 1;
         return unmet;
     }
 
     /// <summary>Requests with equal keys have the same node requirements, apart from group-specific ones.</summary>
-    public PoolKey PoolKey
+    internal PoolKey PoolKey
     {
         get
         {
@@ -142,13 +142,13 @@ internal sealed class SchedulingRequest
             var hasMounts = Spec.Template.HasMounts();
             var isPushed = Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image));
             var hasExtraSubnets = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
-            var hasRules = !Constraints.IsEmpty || !Wishes.IsEmpty || placement is { Spread.IsEmpty: false };
-            var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || NamesNetworks;
+            var hasRules = !Constraints.IsEmpty || !SoftConstraints.IsEmpty || placement is { Spread.IsEmpty: false };
+            var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
             var needsFeatures = Needs != AgentAbilities.None || Restrictions != HostRestrictions.None;
             var isUnconstrained = !hasRules && !needsHostSetup && !needsFeatures && !hasMounts && !isPushed;
             var rest = isUnconstrained ? "" : Joined(
                 Constraints.Select(constraint => constraint?.Text ?? ""),
-                Wishes.Select(soft => soft.Text),
+                SoftConstraints.Select(soft => soft.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
@@ -162,7 +162,7 @@ internal sealed class SchedulingRequest
     {
         if (!Networks.IsEmpty)
             return ["overlay"];
-        return NamesNetworks ? ["own"] : [];
+        return UsesNetworks ? ["own"] : [];
     }
 
     /// <summary>One line per agent feature that the spec uses.</summary>
@@ -170,7 +170,7 @@ internal sealed class SchedulingRequest
         (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentAbilities.Teams : 0)
         | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
         | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
-        | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
+        | (spec.Template.UsesFiles() ? AgentAbilities.TaskFiles : 0)
         | (spec.Template.HasUploads() ? Uploads.Ability : 0)
         | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentAbilities.OneOffs : 0)
         | (DriverSecrets.Of(state, spec.Template).Any() ? AgentAbilities.SecretDrivers : 0)
@@ -191,6 +191,6 @@ internal sealed class SchedulingRequest
     }
 }
 
-/// <param name="Rest">all other requirements, encoded as text</param>
+/// <param name="Other">all other requirements, encoded as text</param>
 internal readonly record struct PoolKey(
-    SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, int DemandClass, string Rest);
+    SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, int DemandClass, string Other);

@@ -11,7 +11,7 @@ internal sealed class SchedulingRun(
     StateSnapshot state, RunNetworks networks, NodePools pools, DateTimeOffset now, ulong seed)
 {
     private readonly CandidateTable _table = pools.Table;
-    private readonly Colocation _neighbours = new(state, pools.Table);
+    private readonly Colocation _colocation = new(state, pools.Table);
     private readonly Preemptions _preemptions = new(state, pools.Table, now);
     private readonly Dictionary<TaskId, Nomination> _nominations = [];
     private readonly Dictionary<int, string> _refused = [];
@@ -74,21 +74,21 @@ internal sealed class SchedulingRun(
     private WakeEvents PlaceGroup(ServiceTask[] tasks, TaskGroup batch)
     {
         Array.Resize(ref _nodes, tasks.Length);
-        var needed = batch.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(batch.Request);
+        var needed = batch.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(batch.Request);
         var group = batch.IsWholeService
-            ? new GroupNodes(batch.Request, _table, _neighbours, networks)
-            : StandingOf(batch.Request);
-        if (tasks[batch.From].OnlyNode is not null)
+            ? new GroupNodes(batch.Request, _table, _colocation, networks)
+            : GroupFor(batch.Request);
+        if (tasks[batch.From].PinnedNode is not null)
             return PlaceEachOnItsNode(tasks, batch, group, needed);
         for (var at = batch.From - batch.Earlier; at < batch.To; at++)
             if (NodeOfOutgoing(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
         if (Volumes.AppliesTo(batch.Request.Service, batch.Request.Spec))
             return PlaceWithData(tasks, batch, group, needed);
-        var place = PlacementOf(group, batch);
+        var placeNext = PlacementOf(group, batch);
         for (var next = batch.From; next < batch.To; next++)
         {
-            if (IsPossible(group) && place() is { } node)
+            if (IsPossible(group) && placeNext() is { } node)
             {
                 Record(tasks, next, node, group, needed);
                 continue;
@@ -110,12 +110,12 @@ internal sealed class SchedulingRun(
         var free = Enumerable.Range(batch.From, batch.To - batch.From).Where(at => !Decide(at)).ToList();
         if (free.Count == 0)
             return wakes;
-        var place = PlacementOf(group, batch);
+        var placeNext = PlacementOf(group, batch);
         var (bound, refused) = (new List<int>(), new List<int>());
         foreach (var at in free)
             if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
                 bound.Add(at); // an earlier task of this loop has bound the volume that they share
-            else if (refused.Count == 0 && IsPossible(group) && place() is { } node)
+            else if (refused.Count == 0 && IsPossible(group) && placeNext() is { } node)
                 Record(tasks, at, node, group, needed);
             else
                 refused.Add(at);
@@ -206,7 +206,7 @@ internal sealed class SchedulingRun(
                 _refused.Add(next, held.Refusal(group, _table).Text);
                 continue;
             }
-            var node = _table.Find(tasks[next].OnlyNode!.Value.Value);
+            var node = _table.Find(tasks[next].PinnedNode!.Value.Value);
             if (node is not null && NodeFilters.All.FirstRefusal(group, node) is null)
             {
                 _table.Journal.Add(node.Index);
@@ -230,16 +230,16 @@ internal sealed class SchedulingRun(
         ServiceTask[] tasks, int at, Candidate node, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {
         _nodes[at] = node;
-        Retained.NotePlaced(tasks[at]);
+        Retained.MarkPlaced(tasks[at]);
         if (group.LastGrant is { } grant)
             _grants.Add(at, grant);
         if (!group.Request.Networks.IsEmpty)
-            _addresses.Add(at, networks.Take(group.Request.Networks));
+            _addresses.Add(at, networks.AllocateAddresses(group.Request.Networks));
         if (group.Request.Spec.Template.HasMounts())
             _volumes.Add(at, Volumes.Bind(tasks[at], node.Node));
         if (needed is not null)
-            _preemptions.Keep(node, needed);
-        _neighbours.Placed.Add(tasks[at], node.Index);
+            _preemptions.Protect(node, needed);
+        _colocation.Placed.Add(tasks[at], node.Index);
     }
 
     /// <summary>Checks the cluster-scoped filters, which give the same result for any node.</summary>
@@ -256,15 +256,15 @@ internal sealed class SchedulingRun(
             _refused.Add(at, reason);
         if ((Blocked is null && !priority.MayEvict) || !IsPossible(group))
             return;
-        var preemptor = new Preemptor(group, priority, _neighbours.NeededBy(group.Request))
+        var preemptor = new Preemptor(group, priority, _colocation.NeededBy(group.Request))
         {
-            Only = only, HasQueue = Blocked is not null,
+            OnlyNode = only, AreQueuesEnabled = Blocked is not null,
         };
         var blocked = Array.ConvertAll(indexes, at => tasks[at]);
         if (Blocked is not null)
             Blocked.Add(new BlockedTasks(preemptor, blocked, indexes, reason));
         else
-            foreach (var (at, text) in indexes.Zip(_preemptions.MakeRoom(preemptor, blocked, reason)))
+            foreach (var (at, text) in indexes.Zip(_preemptions.Preempt(preemptor, blocked, reason)))
                 _refused[at] = text;
     }
 
@@ -287,15 +287,15 @@ internal sealed class SchedulingRun(
                 });
         return new(placed.DrainToImmutable(), refused.ToImmutable())
         {
-            Preempted = [.. _preemptions.Made], WakeAt = _wakeAt,
+            Preempted = [.. _preemptions.Planned], WakeAt = _wakeAt,
         };
     }
 
     /// <summary>The group's per-node state, including this run's placements and the capacity kept for it.</summary>
-    public GroupNodes StandingOf(SchedulingRequest request)
+    public GroupNodes GroupFor(SchedulingRequest request)
     {
-        var group = new GroupNodes(request, _table, _neighbours, networks).Read(state, now);
-        foreach (var (_, node) in _neighbours.Placed.Of(request.Service))
+        var group = new GroupNodes(request, _table, _colocation, networks).Read(state, now);
+        foreach (var (_, node) in _colocation.Placed.Of(request.Service))
             group.AddTasks(_table[node].Node.Key, 1);
         _preemptions.AddClaimsTo(group);
         Retained.AddClaimsTo(group);
@@ -311,7 +311,7 @@ internal sealed class SchedulingRun(
         var old = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
         if (old is null || !old.Status.State.HoldsResources())
             return null;
-        return old.Eviction is { Gentle: true } || old.Revision != task.Revision ? old.NodeId : null;
+        return old.Eviction is { IsGraceful: true } || old.Revision != task.Revision ? old.NodeId : null;
     }
 
     private Func<Candidate?> PlacementOf(GroupNodes group, TaskGroup batch)

@@ -4,9 +4,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>The filters for a service's security context, service account and restrictions.</summary>
-internal static class SecurityFilters
+public static class SecurityFilters
 {
-    public static NodeFilter ProcessRuntime { get; } = new(
+    internal static NodeFilter ProcessRuntime { get; } = new(
         "process runtime", FilterScope.Fixed,
         (group, candidate) => !Excludes(group.Request.Restrictions, candidate.Node),
         (_, n) => $"no permission for the process runtime on {NodeFilters.Nodes(n)}")
@@ -17,7 +17,7 @@ internal static class SecurityFilters
             "use a node with a Docker engine, or create the service again with that permission"),
     };
 
-    public static NodeFilter Version { get; } = new(
+    internal static NodeFilter Version { get; } = new(
         "security context", FilterScope.Fixed,
         (group, candidate) => !group.Request.Needs.HasFlag(AgentAbilities.Teams)
             || candidate.Node.Description.Abilities.HasFlag(AgentAbilities.Teams),
@@ -29,13 +29,13 @@ internal static class SecurityFilters
                 ?? PodFeatures.FirstOf(group.Request.Spec.Template) ?? "namespaces"),
     };
 
-    public static NodeFilter HostAccess { get; } = new(
+    internal static NodeFilter HostAccess { get; } = new(
         "host access", FilterScope.Fixed,
         (group, candidate) => Denied(group, candidate) == AgentAbilities.None,
-        (group, n) => $"{NodeAllowances.Format(group.Request.Needs)} not allowed on {NodeFilters.Nodes(n)}")
+        (group, n) => $"{HostAccessSetting.Format(group.Request.Needs)} not allowed on {NodeFilters.Nodes(n)}")
     {
         Wakes = WakeEvents.NodeReady,
-        Detail = (group, candidate) => HostAccessDetail(NodeAllowances.Format(Denied(group, candidate)), candidate),
+        Detail = (group, candidate) => HostAccessDetail(HostAccessSetting.Format(Denied(group, candidate)), candidate),
     };
 
     public static bool Excludes(HostRestrictions restrictions, Node node) =>
@@ -53,7 +53,7 @@ internal static class SecurityFilters
     private static AgentAbilities OfContainer(ServiceSpec spec, HostRestrictions restrictions) =>
         SecurityFeatures.FirstOf(spec, restrictions) is null
             ? AgentAbilities.None
-            : AgentAbilities.Teams | NodeAllowances.RequiredBy(spec.Labels)
+            : AgentAbilities.Teams | HostAccessSetting.RequiredBy(spec.Labels)
                 | (ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? AgentAbilities.TaskFiles : 0);
 
     private static AgentAbilities Denied(GroupNodes group, Candidate candidate) =>
@@ -64,5 +64,5 @@ internal static class SecurityFilters
         candidate.Node.Description.Runtime == NodeDescription.ProcessRuntime
             ? new($"requires {denied}, which the process runtime does not support", "use a node with a Docker engine")
             : new($"requires {denied}, which the node does not allow",
-                $"start the node's daemon with {NodeAllowances.Flag} {denied}");
+                $"start the node's daemon with {HostAccessSetting.Flag} {denied}");
 }

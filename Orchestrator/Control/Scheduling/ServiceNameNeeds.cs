@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Scheduling;
 /// Keeps tasks off nodes that lack support for service names, which are extra DNS names: nodes before version 0.3, or
 /// before 0.4 for the name of a slot. They would resolve the name to a service of that name, or not at all. Pure.
 /// </summary>
-internal static class ServiceNameNeeds
+public static class ServiceNameNeeds
 {
     private const AgentAbilities SlotAbilities = AgentAbilities.ServiceNames | AgentAbilities.DataSafety;
 

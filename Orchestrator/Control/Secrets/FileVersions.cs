@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Secrets;
 
 /// <summary>Rotates secrets and configs, and prunes their old versions. Pure.</summary>
-internal static class FileVersions
+public static class FileVersions
 {
     /// <summary>The number of newest versions kept for rollback even if no revision references them.</summary>
     private const int KeptVersions = 5;
@@ -23,20 +23,20 @@ internal static class FileVersions
     /// <summary>
     /// Creates a new version under the same name, and starts an update of each service that has not pinned its version.
     /// </summary>
-    /// <param name="present">the current version</param>
+    /// <param name="current">the current version</param>
     /// <param name="next">a copy with a new ID and the changes applied</param>
     public static ImmutableArray<Change> RotationChanges(
-        StateSnapshot state, TaskFile present, TaskFile next, DateTimeOffset now)
+        StateSnapshot state, TaskFile current, TaskFile next, DateTimeOffset now)
     {
-        TaskFile[] older = [.. Of(state, present)];
+        TaskFile[] older = [.. Of(state, current)];
         return
         [
             // Service updates come first: they may require the current version before it is marked as replaced.
             .. older.SelectMany(file => ServiceFiles.UsersOf(state, file)).DistinctBy(service => service.Id)
                 .SelectMany(service => UpdateUser(state, service, older, next.Id, now)),
-            Change.Update(present with { IsReplaced = true, Meta = present.Meta.Touched(now) }),
-            Change.Create(next with { Meta = ObjectMeta.New(now), Number = present.Number + 1 }),
-            .. DeleteUnused(state, older.Skip(KeptVersions - 1), gone: []),
+            Change.Update(current with { IsReplaced = true, Meta = current.Meta.Touched(now) }),
+            Change.Create(next with { Meta = ObjectMeta.New(now), Number = current.Number + 1 }),
+            .. DeleteUnused(state, older.Skip(KeptVersions - 1), deleted: []),
         ];
     }
 
@@ -47,7 +47,7 @@ internal static class FileVersions
         return SpecReferences.FilesOf(service.Spec).Any(IsRotated)
             ? Revisions.Next(state, service, service with
             {
-                Spec = ServiceFiles.With(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
+                Spec = ServiceFiles.MapReferences(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
             }, UpdateState.Updating, Revisions.InProgress, now)
             : [];
 
@@ -55,29 +55,29 @@ internal static class FileVersions
     }
 
     /// <summary>Strips the versions, so that specs that differ only in versions compare equal.</summary>
-    public static ServiceSpec Without(ServiceSpec spec) =>
-        ServiceFiles.With(spec, use => use with { Id = new FileId(use.Name) });
+    public static ServiceSpec WithoutVersions(ServiceSpec spec) =>
+        ServiceFiles.MapReferences(spec, use => use with { Id = new FileId(use.Name) });
 
     /// <summary>Deletes the old versions that only these revisions referenced.</summary>
-    public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> gone) =>
-        Expired(state, gone.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(use => use.Id), gone);
+    public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> deleted) =>
+        Expired(state, deleted.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(use => use.Id), deleted);
 
     /// <param name="released">the versions that the deleted revisions name</param>
-    /// <param name="gone">revisions of services or stacks</param>
+    /// <param name="deleted">revisions of services or stacks</param>
     public static IEnumerable<Change> Expired(
-        StateSnapshot state, IEnumerable<FileId> released, IEnumerable<IStoreObject> gone) => DeleteUnused(
+        StateSnapshot state, IEnumerable<FileId> released, IEnumerable<IStoreObject> deleted) => DeleteUnused(
         state,
         released.Distinct().Select(id => Find(state, id)).OfType<TaskFile>().Where(file => file.IsReplaced)
             .Where(file => Of(state, file).Skip(KeptVersions).Any(old => old.Id == file.Id)),
-        gone);
+        deleted);
 
     private static IEnumerable<Change> DeleteUnused(
-        StateSnapshot state, IEnumerable<TaskFile> files, IEnumerable<IStoreObject> gone)
+        StateSnapshot state, IEnumerable<TaskFile> files, IEnumerable<IStoreObject> deleted)
     {
         TaskFile[] old = [.. files];
         if (old.Length == 0)
             return [];
-        var named = new InUse(state).KeptFiles(gone).ToHashSet();
+        var named = new InUse(state).RetainedFiles(deleted).ToHashSet();
         return old.Where(file => !named.Contains(file.Id)).Select(Change.Delete);
     }
 }

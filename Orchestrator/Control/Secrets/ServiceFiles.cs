@@ -10,14 +10,14 @@ public static class ServiceFiles
         state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
 
     /// <summary>Applies <paramref name="change"/> to each reference in the spec.</summary>
-    public static ServiceSpec With(ServiceSpec spec, Func<FileReference, FileReference> change) =>
+    public static ServiceSpec MapReferences(ServiceSpec spec, Func<FileReference, FileReference> change) =>
         Replaced(spec, references => [.. references.Select(change)]);
 
-    public static ServiceSpec Without(ServiceSpec spec) => Replaced(spec, _ => []);
+    public static ServiceSpec WithoutReferences(ServiceSpec spec) => Replaced(spec, _ => []);
 
     private static ServiceSpec Replaced(
         ServiceSpec spec, Func<ImmutableArray<FileReference>, ImmutableArray<FileReference>> change) =>
-        !spec.Template.NamesFiles() ? spec : spec with
+        !spec.Template.UsesFiles() ? spec : spec with
         {
             Template = spec.Template.MapContainers(container => container with
             {

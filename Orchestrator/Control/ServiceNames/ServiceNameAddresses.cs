@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.ServiceNames;
 
 /// <summary>Allocates the virtual addresses of service names. Pure.</summary>
-internal static class ServiceNameAddresses
+public static class ServiceNameAddresses
 {
     /// <param name="growth">see <see cref="ServiceClaims.TryAllocateGrowing"/></param>
     public static bool TryFind(

@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.ServiceNames;
 
 /// <summary>Finds the backend services of a service name, which is an extra DNS name on a network. Pure.</summary>
-internal static class ServiceNameBackends
+public static class ServiceNameBackends
 {
     /// <summary>The listed services that exist and are on the name's network.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, ServiceNameRecord name)

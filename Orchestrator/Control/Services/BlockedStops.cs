@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Explains why an update, drain or move has not stopped a task yet. Nothing is stored. Pure.</summary>
-internal sealed class BlockedStops(StateSnapshot state)
+public sealed class BlockedStops(StateSnapshot state)
 {
     private readonly AvailabilityGate _gate = new(state, default);
     private readonly Dictionary<ServiceId, Rollout> _rollouts = [];
@@ -15,11 +15,11 @@ internal sealed class BlockedStops(StateSnapshot state)
     {
         if (task.Desired != TaskState.Running || state.Service(task.ServiceId) is not { } service)
             return null;
-        var isUpdated = service.UpdateStatus is { IsUnderWay: true } && task.Revision != service.TemplateRevision;
+        var isUpdated = service.UpdateStatus is { IsInProgress: true } && task.Revision != service.TemplateRevision;
         var unmet = UnfitTasks.UnmetConstraint(state, task);
         if (unmet is not null && UnfitTasks.StaysForBudget(state, task))
             return $"{unmet}; the task stays, because no other node can run it and its service has a budget";
-        if (!isUpdated && unmet is null && task.Eviction is not { Gentle: true })
+        if (!isUpdated && unmet is null && task.Eviction is not { IsGraceful: true })
             return null;
         var gate = GateOf(service);
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
@@ -29,7 +29,7 @@ internal sealed class BlockedStops(StateSnapshot state)
         var (progress, successors) = RolloutOf(service);
         var mustStopFirst = progress.StopsFirst(task)
             || (successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsRefused(next));
-        if (task.OnlyNode is not null && Coverage.ReasonAgainstRunning(state, task, service.Spec) is not null)
+        if (task.PinnedNode is not null && GlobalTasks.ExclusionOf(state, task, service.Spec) is not null)
             return gate.ReasonToWait([task], StopCause.Update);
         return progress.CauseOf(task) is { } cause && mustStopFirst ? gate.ReasonToWait([task], cause) : null;
     }
@@ -37,13 +37,13 @@ internal sealed class BlockedStops(StateSnapshot state)
     /// <returns>null unless every task that the update has yet to replace waits</returns>
     public string? ReasonOfUpdate(Service service)
     {
-        if (Coverage.ReasonToHoldUpdate(state, service) is { } missingNode)
+        if (GlobalTasks.ReasonToHoldUpdate(state, service) is { } missingNode)
             return missingNode;
         string? reason = null;
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            if (task.Desired > TaskState.Complete || upToDate.Is(task) || NodeFitness.IsLost(state, task))
+            if (task.Desired > TaskState.Complete || upToDate.Includes(task) || NodeFitness.IsLost(state, task))
                 continue;
             reason = task.Suspension?.Reason ?? ReasonOf(task);
             if (reason is null)

@@ -15,7 +15,7 @@ internal static class CanaryScaling
     public static HashSet<int> Surplus(Service service, IEnumerable<ServiceTask> tasks, int replicas)
     {
         var slots = tasks.GroupBy(task => task.Slot).Reverse()
-            .OrderByDescending(slot => slot.Any(task => task.Status.Serves)).ToList();
+            .OrderByDescending(slot => slot.Any(task => task.Status.IsServing)).ToList();
         if (!CanarySplit.IsCanaryStage(service))
             return SlotsBeyond(replicas, slots.OrderByDescending(ServesNew));
         if (service.UpdateStatus!.HasFailed)
@@ -25,7 +25,7 @@ internal static class CanaryScaling
             .OrderByDescending(ServesOld).ThenByDescending(HasCanary).FirstOrDefault();
         // Traffic splitting needs both revisions, so one extra old task stays if the canaries fill all replicas.
         var needsExtra = old is not null && !HasCanary(old) && slots.Count(HasCanary) >= replicas
-            && CanarySplit.IsRequested(service.Spec) && !Exclusiveness.IsOnePerSlot(service.Spec);
+            && CanarySplit.IsRequested(service.Spec) && !ExclusiveServices.IsOnePerSlot(service.Spec);
         return SlotsBeyond(
             needsExtra ? replicas + 1 : replicas,
             slots.OrderByDescending(slot => slot == old).ThenByDescending(HasCanary));
@@ -34,11 +34,11 @@ internal static class CanaryScaling
 
         bool HasCanary(IEnumerable<ServiceTask> slot) => slot.Any(IsNew);
 
-        bool ServesNew(IEnumerable<ServiceTask> slot) => slot.Any(task => IsNew(task) && task.Status.Serves);
+        bool ServesNew(IEnumerable<ServiceTask> slot) => slot.Any(task => IsNew(task) && task.Status.IsServing);
 
-        bool ServesOld(IEnumerable<ServiceTask> slot) => slot.Any(task => !IsNew(task) && task.Status.Serves);
+        bool ServesOld(IEnumerable<ServiceTask> slot) => slot.Any(task => !IsNew(task) && task.Status.IsServing);
     }
 
-    private static HashSet<int> SlotsBeyond(int kept, IEnumerable<IGrouping<int, ServiceTask>> slots) =>
-        [.. slots.Skip(kept).Select(slot => slot.Key)];
+    private static HashSet<int> SlotsBeyond(int count, IEnumerable<IGrouping<int, ServiceTask>> slots) =>
+        [.. slots.Skip(count).Select(slot => slot.Key)];
 }

@@ -5,15 +5,15 @@ namespace Orchestrator.Control.Services;
 /// <summary>A slot, or a global service's node, whose task failed and has not run stably since.</summary>
 /// <param name="Newest">the current task; the failed one if there is no replacement</param>
 /// <param name="Failed">the last failed task; null if it was pruned</param>
-/// <param name="Times">the number of consecutive failures</param>
-/// <param name="Again">when <see cref="Newest"/> may start; null if there is no replacement</param>
-internal sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Times, DateTimeOffset? Again)
+/// <param name="Failures">the number of consecutive failures</param>
+/// <param name="RetryAt">when <see cref="Newest"/> may start; null if there is no replacement</param>
+public sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Failures, DateTimeOffset? RetryAt)
 {
     /// <summary>Most failures first.</summary>
     public static IReadOnlyList<FailingSlot> Of(StateSnapshot state, ServiceId service, DateTimeOffset now) =>
     [
         .. state.TasksOf(service).Values.Select(task => Of(state, task, now)).OfType<FailingSlot>()
-            .OrderByDescending(slot => slot.Times).ThenBy(slot => slot.Newest.Key, StringComparer.Ordinal),
+            .OrderByDescending(slot => slot.Failures).ThenBy(slot => slot.Newest.Key, StringComparer.Ordinal),
     ];
 
     /// <returns>null if the slot is healthy or has a newer task</returns>
@@ -21,7 +21,7 @@ internal sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int 
     {
         var before = task.Restart?.Failures ?? 0;
         if (task.Status.State is TaskState.Failed or TaskState.Rejected)
-            return Restarts.IsLast(state, task) ? new FailingSlot(task, task, before + 1, Again: null) : null;
+            return Restarts.IsFinal(state, task) ? new FailingSlot(task, task, before + 1, RetryAt: null) : null;
         if (before == 0 || task.Desired > TaskState.Complete || task.Status.State.IsTerminal()
             || (task.Status.State == TaskState.Running && now - task.Restart!.NotBefore >= Defaults.StableRun))
             return null;

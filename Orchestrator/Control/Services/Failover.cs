@@ -12,11 +12,11 @@ internal static class Failover
 {
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
-        ServiceTask[] lost = [.. plan.Wanted.Where(task => NeedsReplacing(plan, task))];
+        ServiceTask[] lost = [.. plan.Active.Where(task => NeedsReplacing(plan, task))];
         if (lost.Length == 0)
             return;
         var ids = lost.Select(task => task.Id).ToHashSet();
-        var others = plan.Wanted.Where(task => !ids.Contains(task.Id)).ToLookup(progress.SlotOf);
+        var others = plan.Active.Where(task => !ids.Contains(task.Id)).ToLookup(progress.SlotOf);
         foreach (var slot in lost.GroupBy(progress.SlotOf))
         {
             var isTakenOver = others[slot.Key].Any(other => HasTakenOver(progress, other));
@@ -34,7 +34,7 @@ internal static class Failover
     }
 
     private static bool NeedsReplacing(TaskPlan plan, ServiceTask task) =>
-        task.OnlyNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
+        task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
         && NodeFitness.MustLeave(plan, task);
 
     /// <summary>A writer may have changed the data before it passes its health check.</summary>
@@ -44,7 +44,7 @@ internal static class Failover
 
     /// <summary>An exclusive task is replaced only after its node has stopped it.</summary>
     private static bool MayReturn(TaskPlan plan, ServiceTask task) =>
-        task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { Gentle: true } }
+        task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
         && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }
         && (!NodeFitness.IsDrained(plan.State, task) || NodeFitness.WaitsForBudget(plan, task))
         && !ServiceOptions.Exclusive.Of(plan.State.SpecOf(task));

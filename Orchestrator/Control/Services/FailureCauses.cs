@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Selects the tasks that show why services do not converge. Pure.</summary>
-internal static class FailureCauses
+public static class FailureCauses
 {
     /// <summary>The latest failure of each service, and of each service that one of them waits for.</summary>
     public static IEnumerable<ServiceTask> Of(StateSnapshot state, IEnumerable<Service> services, DateTimeOffset now)
@@ -43,7 +43,7 @@ internal static class FailureCauses
                 cause = state.Task(restart.Replaces);
             if (cause is null || (cause != task && !HasFailed(state, cause)))
                 continue;
-            if (upToDate.Is(cause) && cause.Run == (service.Job?.Newest?.Number ?? 0))
+            if (upToDate.Includes(cause) && cause.Run == (service.Job?.Newest?.Number ?? 0))
                 yield return cause;
         }
     }

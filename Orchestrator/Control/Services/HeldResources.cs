@@ -24,7 +24,7 @@ internal static class HeldResources
         while (blocking.Count > 0)
         {
             var placeable = Placeable(plan, BlockedSuccessors(), stopped: blocking);
-            if (blocking.RemoveAll(old => !placeable.Contains(old.Place)) == 0)
+            if (blocking.RemoveAll(old => !placeable.Contains(old.SlotKey)) == 0)
                 break;
         }
         return blocking;
@@ -47,12 +47,12 @@ internal static class HeldResources
     /// </summary>
     public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving)
     {
-        var occupied = leaving.Select(task => task.Place).ToHashSet();
-        ServiceTask[] waiting = [.. plan.Wanted.Where(task => IsRefused(task) && !occupied.Contains(task.Place))];
+        var occupied = leaving.Select(task => task.SlotKey).ToHashSet();
+        ServiceTask[] waiting = [.. plan.Active.Where(task => IsRefused(task) && !occupied.Contains(task.SlotKey))];
         if (waiting.Length == 0 || IsAnyStopping(plan) || Placeable(plan, waiting, stopped: []).Count > 0)
             return [];
         var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: leaving.Where(progress.IsOutdated)).Count > 0;
-        return fitsWithoutOldTasks ? waiting.Select(task => task.Place) : [];
+        return fitsWithoutOldTasks ? waiting.Select(task => task.SlotKey) : [];
     }
 
     /// <summary>The scheduler has tried the task, and found no node.</summary>
@@ -92,6 +92,6 @@ internal static class HeldResources
             })));
         var simulated = StateStore.After(state, new Transaction { Changes = [.. shutdowns] }, out _) ?? state;
         return new Scheduler().Decide(simulated, now, state.Index).Placed
-            .Where(placed => ids.Contains(placed.Task.Id)).Select(placed => placed.Task.Place).ToHashSet();
+            .Where(placed => ids.Contains(placed.Task.Id)).Select(placed => placed.Task.SlotKey).ToHashSet();
     }
 }

@@ -47,7 +47,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
     /// <returns>in replacement order: serving tasks come last</returns>
     public static LeavingSlot[] Classify(TaskPlan plan, UpdateProgress progress)
     {
-        ServiceTask[] leaving = [.. plan.Wanted.Where(progress.IsLeaving)];
+        ServiceTask[] leaving = [.. plan.Active.Where(progress.IsLeaving)];
         if (leaving.Length == 0)
             return [];
         var successors = progress.Successors();
@@ -57,7 +57,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
         LeavingSlot[] slots =
         [
             .. from old in leaving
-               orderby old.Status.Serves, old.Eviction?.At, plan.IsOrdered ? -old.Slot : old.Slot
+               orderby old.Status.IsServing, old.Eviction?.At, plan.IsOrdered ? -old.Slot : old.Slot
                let key = progress.SlotOf(old)
                select new LeavingSlot(key, old, progress.CauseOf(old)!.Value, successors.GetValueOrDefault(key)),
         ];
@@ -69,7 +69,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
 
     private SlotPhase FindPhase(TaskPlan plan, Lazy<PrimaryLast> order, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
-        if (Old is { OnlyNode: not null, Eviction.Drains: true })
+        if (Old is { PinnedNode: not null, Eviction.IsDrain: true })
             return SlotPhase.Elsewhere;
         if (IsStranded(plan))
             return SlotPhase.Stranded;
@@ -85,13 +85,13 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             return SlotPhase.Idle;
         if (Old.Status.State.IsTerminal())
             return SlotPhase.Elsewhere;
-        return Old.Status is { State: TaskState.Running, Serves: false }
+        return Old.Status is { State: TaskState.Running, IsServing: false }
             ? SlotPhase.NeedsRepair
             : SlotPhase.NeedsSuccessor;
     }
 
     /// <summary>The task's data is on a drained node. Unlike an update, a drain respects a budget of 0.</summary>
-    public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { Drains: true }
+    public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { IsDrain: true }
         && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinned(plan.State, Old);
 
     private bool IsStranded(TaskPlan plan) =>
@@ -101,12 +101,12 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
     private static PrimaryLast OrderOf(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
         var pending = slots.Where(slot => !slot.Old.Status.State.IsTerminal() && !HasFailedSuccessor(slot))
-            .Select(slot => slot.Old.Place).ToHashSet();
+            .Select(slot => slot.Old.SlotKey).ToHashSet();
         if (Array.Exists(slots, slot => slot.Cause == StopCause.Update))
-            pending.UnionWith(plan.Wanted.Where(progress.IsMoving).Select(task => task.Place));
-        return new(plan.State, standby => pending.Contains(standby.Place));
+            pending.UnionWith(plan.Active.Where(progress.IsUpdating).Select(task => task.SlotKey));
+        return new(plan.State, standby => pending.Contains(standby.SlotKey));
 
         bool HasFailedSuccessor(LeavingSlot slot) => slot.Successor is { } next
-            && (progress.FailureAt(next) is not null || Restarts.IsLast(plan.State, next));
+            && (progress.FailureAt(next) is not null || Restarts.IsFinal(plan.State, next));
     }
 }

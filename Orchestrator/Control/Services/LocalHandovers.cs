@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Services;
 internal sealed class LocalHandovers(TaskPlan plan)
 {
     private ILookup<TaskSlot, ServiceTask> Unfinished => field ??=
-        plan.Tasks.Where(task => !task.Status.State.IsTerminal()).ToLookup(task => task.Place);
+        plan.Tasks.Where(task => !task.Status.State.IsTerminal()).ToLookup(task => task.SlotKey);
 
     /// <summary>The node has already started the task, so its desired state must follow regardless.</summary>
     public static bool HasStarted(ServiceTask task) =>
@@ -27,7 +27,7 @@ internal sealed class LocalHandovers(TaskPlan plan)
             || !node.Description.Abilities.HasFlag(AgentAbilities.DataSafety)
             || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
             return null;
-        var others = Unfinished[task.Place].Where(other => other.Id != task.Id).ToArray();
+        var others = Unfinished[task.SlotKey].Where(other => other.Id != task.Id).ToArray();
         return others is [{ Desired: > TaskState.Complete } old] && old.NodeId == id ? old : null;
     }
 }

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Services;
 /// Starts the slots of an <see cref="IdentityOptions.Ordered"/> service in ascending order: a slot's turn comes when
 /// all lower slots are ready. Only first starts wait, because the members of a quorum become ready only together.
 /// </summary>
-internal static class OrderedStart
+public static class OrderedStart
 {
     /// <summary>The task's slot has never been allowed to start. Meaningful only in an ordered service.</summary>
     public static bool AwaitsTurn(ServiceTask task) => task.Desired == TaskState.Ready && IsFirst(task);
@@ -17,9 +17,9 @@ internal static class OrderedStart
     public static bool IsFirst(ServiceTask task) => task.Restart is null or { IsFirstStart: true };
 
     /// <summary>The lowest slot that is not ready; <see cref="int.MaxValue"/> if all are.</summary>
-    public static int Turn(StateSnapshot state, IEnumerable<ServiceTask> wanted) =>
-        wanted.GroupBy(task => task.Slot)
-            .Where(slot => !slot.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task)))
+    public static int FirstUnreadySlot(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
+        tasks.GroupBy(task => task.Slot)
+            .Where(slot => !slot.Any(task => task.Status.IsServing && !NodeFitness.IsLost(state, task)))
             .Select(slot => slot.Key).DefaultIfEmpty(int.MaxValue).Min();
 
     /// <returns>null if the task does not wait for a lower slot</returns>
@@ -27,7 +27,7 @@ internal static class OrderedStart
     {
         if (!IdentityOptions.Ordered.Of(service.Spec) || !AwaitsTurn(task))
             return null;
-        var firstUnready = Turn(state, state.TasksOf(service.Id).Values.Where(t => t.Desired <= TaskState.Complete));
+        var firstUnready = FirstUnreadySlot(state, state.TasksOf(service.Id).Values.Where(t => t.Desired <= TaskState.Complete));
         return firstUnready < task.Slot ? $"waiting for {service.Spec.Name}.{firstUnready} to be ready" : null;
     }
 }

@@ -13,17 +13,17 @@ internal static class Reaper
         foreach (var task in plan.Tasks)
         {
             if (IsOnRemovedNode(plan, task))
-                plan.Observe(task, TaskState.Orphaned, "the node was removed");
+                plan.SetState(task, TaskState.Orphaned, "the node was removed");
             else if (IsOrphan(plan, task))
-                plan.Observe(task, TaskState.Orphaned, "the node has been down for too long");
+                plan.SetState(task, TaskState.Orphaned, "the node has been down for too long");
             else if (task.Desired >= TaskState.Shutdown && task.Status.State < TaskState.Assigned)
-                plan.Observe(task, TaskState.Shutdown, "stopped before it was scheduled");
+                plan.SetState(task, TaskState.Shutdown, "stopped before it was scheduled");
         }
         foreach (var task in plan.Tasks.Where(t => t.Desired == TaskState.Remove && t.Status.State.IsTerminal()))
             plan.Delete(task);
         // Most services have no history, and this runs on every task status update.
         if (historyLimit >= 0 && plan.Tasks.Any(IsHistory))
-            foreach (var slot in plan.Tasks.GroupBy(task => task.Place))
+            foreach (var slot in plan.Tasks.GroupBy(task => task.SlotKey))
                 TrimHistory(plan, slot, historyLimit);
     }
 
@@ -31,11 +31,11 @@ internal static class Reaper
     {
         var newestFirst = slot.OrderByDescending(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal).ToLookup(task => task.Desired <= TaskState.Complete);
-        var (wanted, past) = (newestFirst[true], newestFirst[false]);
+        var (active, past) = (newestFirst[true], newestFirst[false]);
         // Failed tasks are more informative than tasks that were only replaced.
         var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
-        foreach (var old in bestFirst.Skip(limit - wanted.Count()))
-            if (IsHistory(old) && !IsStillNeeded(plan, old, wanted)
+        foreach (var old in bestFirst.Skip(limit - active.Count()))
+            if (IsHistory(old) && !IsStillNeeded(plan, old, active)
                 && !MemberOutages.IsLastWorkingTask(plan.State, old, slot))
                 plan.Delete(old);
     }
@@ -44,9 +44,9 @@ internal static class Reaper
     /// The old task's row is needed until its replacement is placed: <see cref="VolumeDrains.MayReturn"/> and the
     /// scheduler's memory pressure filter read it.
     /// </summary>
-    private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> wanted) =>
-        wanted.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
-        && (wanted.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
+    private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> active) =>
+        active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
+        && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
             || (old.NodeId is { } id && plan.State.Node(id) is { } node && MemoryPressure.Of(node) is not null));
 
     private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;

@@ -29,7 +29,7 @@ internal static class Removal
             Changes =
             [
                 .. decision.Changes,
-                .. Revisions.Forgotten(plan.State, [.. plan.State.RevisionsOf(service)]),
+                .. Revisions.Delete(plan.State, [.. plan.State.RevisionsOf(service)]),
                 .. plan.State.ServiceHooks.Values.Where(hook => hook.ServiceId == service).Select(Change.Delete),
             ],
         };

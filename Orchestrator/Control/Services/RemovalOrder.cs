@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Services;
 /// Stops a removed service's tasks only after those of its removed dependents, regardless of the order of removal.
 /// The service is deleted at once, and its last revision gets a <see cref="DeferredStop"/>. Pure.
 /// </summary>
-internal static class RemovalOrder
+public static class RemovalOrder
 {
     /// <summary>Clients remove a stack's services one by one, so a dependent that still exists may be next.</summary>
     internal static readonly TimeSpan RequestWindow = TimeSpan.FromSeconds(5);

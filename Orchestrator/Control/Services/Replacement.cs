@@ -8,7 +8,7 @@ internal static class Replacement
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
         var successors = progress.Successors();
-        foreach (var task in plan.Wanted)
+        foreach (var task in plan.Active)
         {
             var hasSuccessor = progress.IsLeaving(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
                 && !progress.OutlastsRetry(task, next);
@@ -31,7 +31,7 @@ internal static class Replacement
                 if (plan.TryStop(task, cause) && !hasSuccessor)
                     CreateFor(plan, progress, task, Move(task, plan.Now));
             }
-            else if (task.Eviction is { Gentle: false })
+            else if (task.Eviction is { IsGraceful: false })
                 Replace(plan, progress, task, Move(task, plan.Now));
         }
     }
@@ -63,10 +63,10 @@ internal static class Replacement
     public static void Fill(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong template)
     {
         var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())
-            .ToLookup(task => task.Place);
-        foreach (var place in slots)
+            .ToLookup(task => task.SlotKey);
+        foreach (var slot in slots)
             plan.Create(
-                place, template, stopping[place].FirstOrDefault() is { } former ? Move(former, plan.Now) : null);
+                slot, template, stopping[slot].FirstOrDefault() is { } former ? Move(former, plan.Now) : null);
     }
 
     /// <summary>A replacement without a failure: adds no delay and keeps the failure history.</summary>
@@ -88,5 +88,5 @@ internal static class Replacement
 
     internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
         plan.Create(
-            task.Place, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });
+            task.SlotKey, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });
 }

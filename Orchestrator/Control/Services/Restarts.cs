@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Applies the restart policy to finished tasks.</summary>
-internal static class Restarts
+public static class Restarts
 {
     /// <summary>The number of consecutive failures that counts as a crash loop.</summary>
     public const int CrashLoop = 3;
@@ -14,7 +14,7 @@ internal static class Restarts
     private static readonly TimeSpan MinAfterSuccess = TimeSpan.FromSeconds(1);
 
     /// <summary>The task has finished and will not be restarted.</summary>
-    public static bool IsLast(StateSnapshot state, ServiceTask task) =>
+    public static bool IsFinal(StateSnapshot state, ServiceTask task) =>
         task.Desired <= TaskState.Complete && task.Status.State.IsTerminal() && task.Status.State != TaskState.Orphaned
         && Next(task, PolicyFor(state, task)) is null;
 
@@ -27,7 +27,7 @@ internal static class Restarts
     /// <see cref="ServiceTask.Desired"/>, but must not be shown as desired to run.
     /// </summary>
     public static TaskState DesiredOf(StateSnapshot state, ServiceTask task) =>
-        task.Status.State != task.Goal && IsLast(state, task) ? TaskState.Shutdown : task.Desired;
+        task.Status.State != task.Goal && IsFinal(state, task) ? TaskState.Shutdown : task.Desired;
 
     /// <returns>null if the policy allows no restart</returns>
     public static RestartRecord? Next(ServiceTask ended, RestartPolicy? policy)
@@ -40,7 +40,7 @@ internal static class Restarts
             return null;
         // Uses the managers' clock, because a node's clock may be wrong by any amount.
         var end = ended.Meta.UpdatedAt;
-        if (!TaskEnds.Counts(ended))
+        if (!TaskEnds.CountsAsFailure(ended))
             return AfterInterruption(ended, end);
         var attempts = AttemptsInWindow(ended, policy, end);
         if (policy?.MaxAttempts is { } max and > 0 && (ulong)attempts.Length >= max)

@@ -12,11 +12,11 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Services;
 
 /// <summary>A service's revision history: adding revisions, pruning them, and rolling back.</summary>
-internal static class Revisions
+public static class Revisions
 {
     public const string InProgress = "update in progress";
 
-    public const string AskedFor = ReleasedTexts.RollbackRequested;
+    public const string RollbackRequested = ReleasedTexts.RollbackRequested;
 
     /// <summary>The number of newest revisions kept even if no task uses them.</summary>
     private const int KeptRevisions = 10;
@@ -38,16 +38,16 @@ internal static class Revisions
 
     /// <summary>Stores a changed service as its next revision.</summary>
     /// <param name="next">a copy of <paramref name="old"/> with the new spec and its allocations</param>
-    /// <param name="begins">the update or rollback to start, if any task is outdated</param>
+    /// <param name="updateState">the update or rollback to start, if any task is outdated</param>
     /// <param name="message">its status message</param>
     /// <param name="isDeployment">resumes an update that a failure has paused, and never promotes a canary</param>
     public static IEnumerable<Change> Next(
-        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now,
+        StateSnapshot state, Service old, Service next, UpdateState updateState, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
         next = next with
         {
-            Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, begins == UpdateState.RollbackStarted),
+            Spec = AutoscaledReplicas.ToStore(state, old, next.Spec, updateState == UpdateState.RollbackStarted),
         };
         var revision = new ServiceRevision
         {
@@ -58,7 +58,7 @@ internal static class Revisions
         var continues = ContinuesUpdate(old, next, template, isDeployment);
         var continued = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
         // The rollback target skips failed revisions and revisions that replaced no task.
-        var replacesNoTask = begins == UpdateState.Updating && template == old.TemplateRevision;
+        var replacesNoTask = updateState == UpdateState.Updating && template == old.TemplateRevision;
         var keepsTarget = continues || old.UpdateStatus is { State: UpdateState.Paused, From: not null }
             || (replacesNoTask && WouldRollBackTasks(state, old));
         var previousAuth = keepsTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
@@ -73,8 +73,8 @@ internal static class Revisions
             AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
             ManualMaintenance = state.Level < Formats.Version05
                 ? []
-                : MaintenancePages.ManualAfter(old, next.Spec, begins == UpdateState.Updating && !isDeployment),
-            UpdateStatus = continues ? continued : StatusAfter(state, old, next, template, begins, message, now),
+                : MaintenancePages.ManualAfter(old, next.Spec, updateState == UpdateState.Updating && !isDeployment),
+            UpdateStatus = continues ? continued : StatusAfter(state, old, next, template, updateState, message, now),
         });
         yield return Change.Create(revision);
         if (equivalent is not null)
@@ -99,18 +99,18 @@ internal static class Revisions
     };
 
     private static UpdateStatus? StatusAfter(
-        StateSnapshot state, Service old, Service next, ulong template, UpdateState begins, string message,
+        StateSnapshot state, Service old, Service next, ulong template, UpdateState updateState, string message,
         DateTimeOffset now)
     {
-        if (old.Spec.Mode.IsJob || (begins == UpdateState.Updating && state.Level < Formats.UpdateProgress))
+        if (old.Spec.Mode.IsJob || (updateState == UpdateState.Updating && state.Level < Formats.UpdateProgress))
             return null;
-        var reason = begins == UpdateState.RollbackStarted ? UpdateReason.Requested : UpdateReason.None;
-        var begun = Begun(state, old, template, begins, message, now, reason);
-        if (begins != UpdateState.Updating || state.Level < Formats.Lifecycle)
-            return begun;
+        var reason = updateState == UpdateState.RollbackStarted ? UpdateReason.Requested : UpdateReason.None;
+        var initial = InitialStatus(state, old, template, updateState, message, now, reason);
+        if (updateState != UpdateState.Updating || state.Level < Formats.Lifecycle)
+            return initial;
         if (template != old.TemplateRevision)
-            return begun with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
-        return begun.Slots > 0 ? begun : null; // as in Docker, scaling is not an update
+            return initial with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
+        return initial.Slots > 0 ? initial : null; // as in Docker, scaling is not an update
     }
 
     /// <summary>Deletes revisions that are not recent, not a rollback target, and not used by a task.</summary>
@@ -124,17 +124,17 @@ internal static class Revisions
             .Append(service.UpdateStatus?.From ?? 0)
             .Concat(service.Job?.Runs.Select(run => run.Template) ?? [])
             .ToHashSet();
-        return Forgotten(
+        return Delete(
             context.State, [.. stored.SkipLast(KeptRevisions).Where(revision => !used.Contains(revision.Number))]);
     }
 
     /// <summary>Deletes the revisions, and the secret and config versions that only they referenced.</summary>
-    public static IEnumerable<Change> Forgotten(StateSnapshot state, ImmutableArray<ServiceRevision> revisions) =>
+    public static IEnumerable<Change> Delete(StateSnapshot state, ImmutableArray<ServiceRevision> revisions) =>
         revisions.Select(Change.Delete).Concat(FileVersions.Expired(state, revisions));
 
     /// <summary>Rolls the task template back to the one before the update. Other settings are kept.</summary>
     /// <returns>empty if no rollback is possible</returns>
-    public static ImmutableArray<Change> Back(
+    public static ImmutableArray<Change> RollBack(
         StateSnapshot state, Service service, string message, DateTimeOffset now,
         UpdateReason reason = UpdateReason.None)
     {
@@ -142,7 +142,7 @@ internal static class Revisions
             || state.Revision(service.Id, number) is not { } before)
             return [];
         var meta = service.Meta.Touched(now);
-        var spec = DomainRollback.Fit(state, before, WithTasksOf(before.Spec, service.Spec));
+        var spec = DomainRollback.Adjust(state, before, WithTasksOf(before.Spec, service.Spec));
         var wanted = service with
         {
             Meta = meta,
@@ -151,16 +151,16 @@ internal static class Revisions
             TemplateRevision = number,
             PreviousRevision = null,
             RegistryAuth = AuthFor(spec, service),
-            UpdateStatus = Begun(state, service, number, UpdateState.RollbackStarted, message, now, reason),
+            UpdateStatus = InitialStatus(state, service, number, UpdateState.RollbackStarted, message, now, reason),
         };
-        if (!ServiceClaims.TryAllocate(state, wanted, out var back, out _))
+        if (!ServiceClaims.TryAllocate(state, wanted, out var allocated, out _))
             return [];
         return
         [
-            Change.Update(back),
+            Change.Update(allocated),
             Change.Create(new ServiceRevision
             {
-                ServiceId = service.Id, Meta = ObjectMeta.New(now), Number = back.Revision, Spec = spec,
+                ServiceId = service.Id, Meta = ObjectMeta.New(now), Number = allocated.Revision, Spec = spec,
             }),
             .. state.NetworksOf(spec).Select(Change.Require),
             .. ServiceFiles.Of(state, spec).Select(Change.Require),
@@ -178,7 +178,7 @@ internal static class Revisions
             return null;
         return number + 1 == service.Revision
             ? before.Spec
-            : DomainRollback.Fit(state, before, WithTasksOf(before.Spec, service.Spec));
+            : DomainRollback.Adjust(state, before, WithTasksOf(before.Spec, service.Spec));
     }
 
     private static bool WouldRollBackTasks(StateSnapshot state, Service service) =>
@@ -216,19 +216,19 @@ internal static class Revisions
     /// <summary>The initial status of an update or a rollback.</summary>
     /// <param name="service">the service before the change</param>
     /// <param name="template">the target template revision</param>
-    public static UpdateStatus Begun(
-        StateSnapshot state, Service service, ulong template, UpdateState begins, string message, DateTimeOffset now,
+    public static UpdateStatus InitialStatus(
+        StateSnapshot state, Service service, ulong template, UpdateState updateState, string message, DateTimeOffset now,
         UpdateReason reason)
     {
         var status = FormatRules.ToStore(
-            new UpdateStatus { State = begins, StartedAt = now }.WithMessage(message, reason), state.Level);
+            new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Level);
         if (state.Level < Formats.Lifecycle)
             return status;
         // An unfinished update's template is unproven, so it does not become the rollback target.
         var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         var repeatsRollback = template == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
-        var keepsOrigin = begins == UpdateState.Updating ? isUnfinished : repeatsRollback;
+        var keepsOrigin = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
         return status with
         {
             From = (keepsOrigin ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
@@ -240,7 +240,7 @@ internal static class Revisions
     private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong template)
     {
         var slots = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
-            .ToLookup(task => task.Place);
+            .ToLookup(task => task.SlotKey);
         var outdated = slots.Count(slot => slot.Any(task => task.Revision != template));
         if (service.Spec.Mode.Kind != ModeKind.Replicated || template == service.TemplateRevision)
             return outdated;
@@ -253,7 +253,7 @@ internal static class Revisions
     /// </summary>
     private static bool ContinuesUpdate(Service old, Service next, ulong template, bool isDeployment)
     {
-        var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true });
+        var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsInProgress: true });
         if (!isUnfinished || template != old.TemplateRevision)
             return false;
         return isDeployment || CanaryAnalysis.Applies(old)
@@ -266,7 +266,7 @@ internal static class Revisions
         foreach (var attachment in spec.Template.Networks)
             if (state.Network(NetworkId.From(attachment.Network)) is { } network)
                 yield return Change.Require(network);
-        if (spec.Template.NamesFiles())
+        if (spec.Template.UsesFiles())
             foreach (var file in ServiceFiles.Of(state, spec))
                 yield return Change.Require(file);
     }

@@ -68,33 +68,33 @@ internal static class RollingUpdate
             var restartRecord = slot.Cause == StopCause.Update
                 ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
                 : Replacement.Move(slot.Old, plan.Now);
-            plan.Create(slot.Old.Place, progress.TemplateOfSuccessor(slot.Old), restartRecord);
+            plan.Create(slot.Old.SlotKey, progress.TemplateOfSuccessor(slot.Old), restartRecord);
             begun.Add(slot.Key);
         }
     }
 
     /// <summary>Starts prepared tasks once their delay has passed and no other task blocks their slot.</summary>
-    public static void Promote(TaskPlan plan, UpdateProgress progress)
+    public static void StartPrepared(TaskPlan plan, UpdateProgress progress)
     {
         var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(plan, progress, task))
-            .Select(task => task.Place).ToHashSet();
+            .Select(task => task.SlotKey).ToHashSet();
         WriterGate? writers = null;
         var handovers = new LocalHandovers(plan);
-        var firstUnready = plan.IsOrdered ? OrderedStart.Turn(plan.State, plan.Wanted) : int.MaxValue;
-        foreach (var task in plan.Wanted)
+        var firstUnready = plan.IsOrdered ? OrderedStart.FirstUnreadySlot(plan.State, plan.Active) : int.MaxValue;
+        foreach (var task in plan.Active)
         {
             if (task.Desired != TaskState.Ready)
                 continue;
             if (LocalHandovers.HasStarted(task))
                 plan.Release(task, after: null);
-            var after = busy.Contains(task.Place) ? handovers.PredecessorOf(task) : null;
-            var isSlotBlocked = busy.Contains(task.Place) && after is null;
+            var after = busy.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
+            var isSlotBlocked = busy.Contains(task.SlotKey) && after is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task);
             if (isSlotBlocked || plan.WaitsFor is not null || awaitsLowerSlot)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
-            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Holds(task, after))
+            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, after))
                 plan.Release(task, after);
             else if (task.Status.State == TaskState.Ready)
                 plan.WakeAt(plan.Now + PredecessorPoll);
@@ -130,7 +130,7 @@ internal static class RollingUpdate
     /// <summary>The old task stays while its successor would still have to wait for a removed service's task.</summary>
     private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
     {
-        if (!progress.IsSingleWriter(slot.Successor!) || !slot.Old.Status.Serves)
+        if (!progress.IsSingleWriter(slot.Successor!) || !slot.Old.Status.IsServing)
             return false;
         var gate = new WriterGate(plan.State, plan.Tasks.RemoveAll(task => task.Id == slot.Old.Id));
         var writer = gate.PredecessorOf(slot.Successor!);
@@ -176,7 +176,7 @@ internal static class RollingUpdate
         var giveUpAt = successor.Meta.CreatedAt + PlacementTimeout;
         if (successor.Status.State.IsTerminal() || (successor.NodeId is null && plan.IsDue(giveUpAt)))
         {
-            plan.Keep(old, until: plan.Now + MoveCooldown);
+            plan.CancelMove(old, until: plan.Now + MoveCooldown);
             plan.TryStop(successor, StopCause.Duplicate);
         }
     }
@@ -190,7 +190,7 @@ internal static class RollingUpdate
     public static bool IsStopping(StateSnapshot state, ServiceTask task) =>
         task.Desired > TaskState.Complete
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
-        && (!NodeFitness.IsLost(state, task) || NodeFitness.MayRunOn(state, task));
+        && (!NodeFitness.IsLost(state, task) || NodeFitness.MayStillRun(state, task));
 
     /// <summary>
     /// The task will stop once its successor is prepared. An unstarted task that is alone in its slot, such as an old
@@ -199,5 +199,5 @@ internal static class RollingUpdate
     private static bool IsToStop(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
         task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
         && progress.StopsFirst(task)
-        && (task.IsReleased || plan.Wanted.Any(other => other.Place == task.Place && other.Id != task.Id));
+        && (task.IsReleased || plan.Active.Any(other => other.SlotKey == task.SlotKey && other.Id != task.Id));
 }

@@ -6,18 +6,18 @@ namespace Orchestrator.Control.Services;
 /// The update of a Kubernetes workload retries a failed pod until the update deadline. Meanwhile no further slot gets
 /// the new template. A slot's first failure is passed on in <see cref="RestartRecord.UpdateFailedAt"/>.
 /// </summary>
-/// <param name="began">the start of the update</param>
+/// <param name="startedAt">the start of the update</param>
 /// <param name="monitor">how long a pod must be ready to count as working</param>
-internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset began, TimeSpan monitor)
+internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset startedAt, TimeSpan monitor)
 {
     private bool? _isRetrying;
     private bool? _hasStablePod;
 
     /// <summary>A slot has failed and has not recovered yet.</summary>
     public bool IsRetrying =>
-        _isRetrying ??= plan.Wanted.Any(task => FirstFailure(task) is not null && !IsStable(task));
+        _isRetrying ??= plan.Active.Any(task => FirstFailure(task) is not null && !IsStable(task));
 
-    private bool HasStablePod => _hasStablePod ??= plan.Wanted.Any(task => IsUpdated(task) && IsStable(task));
+    private bool HasStablePod => _hasStablePod ??= plan.Active.Any(task => IsUpdated(task) && IsStable(task));
 
     /// <summary>Not with canaries or another failure policy: there the user has chosen how to treat failures.</summary>
     public static bool AppliesTo(Service service) => WorkloadUpdates.AppliesTo(service.Spec)
@@ -33,20 +33,20 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
     {
         if (!IsUpdated(task))
             return null;
-        if (task.Restart?.UpdateFailedAt is { } earlier && earlier >= began)
+        if (task.Restart?.UpdateFailedAt is { } earlier && earlier >= startedAt)
             return earlier;
         // A pod that restarts in place never ends.
         if (task.Status.Restarts > 0)
         {
             var started = task.RunningSince ?? task.Meta.CreatedAt;
-            return started > began ? started : began;
+            return started > startedAt ? started : startedAt;
         }
         return TaskEnds.HasFailed(task) || task.Status.State == TaskState.Complete ? task.Meta.UpdatedAt : null;
     }
 
     /// <summary>The slot has used up its retries without getting a ready pod.</summary>
     public bool IsExhausted(ServiceTask task, DateTimeOffset firstFailure) =>
-        task is { Status.Serves: false, Suspension: null } && (Restarts.IsLast(plan.State, task)
+        task is { Status.IsServing: false, Suspension: null } && (Restarts.IsFinal(plan.State, task)
             || plan.IsDue(firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));
 
     private bool IsUpdated(ServiceTask task) => task.Revision == service.TemplateRevision;
@@ -54,6 +54,6 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
     private bool IsStable(ServiceTask task)
     {
         var since = task.Status.Restarts > 0 ? task.Meta.UpdatedAt : task.RunningSince ?? task.Meta.UpdatedAt;
-        return task.Status.Serves && plan.IsDue(since + monitor);
+        return task.Status.IsServing && plan.IsDue(since + monitor);
     }
 }

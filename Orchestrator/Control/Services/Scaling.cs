@@ -9,17 +9,17 @@ namespace Orchestrator.Control.Services;
 internal static class Scaling
 {
     /// <summary>Limits the new tasks per decision, and so the transaction size. The next decision continues.</summary>
-    public const int MostAtOnce = 1000;
+    public const int MaxNewTasks = 1000;
 
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
     {
         var replicas = (int)Math.Min(plan.State.ReplicasOf(service), int.MaxValue);
-        if (IsAtScale(plan.Wanted, replicas))
+        if (IsAtScale(plan.Active, replicas))
             return;
         StopDuplicates(plan, progress);
-        var slots = plan.Wanted.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
+        var slots = plan.Active.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
-            Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MostAtOnce));
+            Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
         else if (plan.IsOrdered)
             ShrinkInOrder(plan, slots, replicas);
         else if (KeepsNumbers(plan, service))
@@ -59,7 +59,7 @@ internal static class Scaling
     /// </summary>
     public static void StopDuplicates(TaskPlan plan, UpdateProgress progress)
     {
-        foreach (var slot in plan.Wanted
+        foreach (var slot in plan.Active
             .GroupBy(task => (progress.SlotOf(task), progress.IsLeaving(task)))
             .Where(slot => slot.Count() > 1))
             KeepOne(plan, progress, slot);
@@ -74,7 +74,7 @@ internal static class Scaling
         var best = slot
             .OrderByDescending(task => task.Status.State == task.Goal)
             .ThenByDescending(task => task.Status.State == TaskState.Running)
-            .ThenByDescending(task => task.Status.Serves)
+            .ThenByDescending(task => task.Status.IsServing)
             .ThenByDescending(progress.IsProven)
             .ThenByDescending(task => task.Revision)
             .ThenBy(task => task.Meta.CreatedAt)
@@ -108,12 +108,12 @@ internal static class Scaling
     /// </summary>
     private static ServiceTask? PrimaryAwaitingHandover(TaskPlan plan, HashSet<int> slots)
     {
-        var primary = plan.Wanted.FirstOrDefault(task => slots.Contains(task.Slot) && task.Status.IsPrimary
+        var primary = plan.Active.FirstOrDefault(task => slots.Contains(task.Slot) && task.Status.IsPrimary
             && Primaries.Of(plan.State, task.ServiceId)?.Id == task.Id);
         if (primary is null || plan.State.ReplicasOf(plan.State.Service(primary.ServiceId)!) == 0)
             return null;
-        var hasSuccessor = plan.Wanted.Any(task =>
-            !slots.Contains(task.Slot) && task.Status.Serves && !NodeFitness.IsLost(plan.State, task));
+        var hasSuccessor = plan.Active.Any(task =>
+            !slots.Contains(task.Slot) && task.Status.IsServing && !NodeFitness.IsLost(plan.State, task));
         return slots.Count > 1 || IsRemoving(plan) || !hasSuccessor ? primary : null;
     }
 

@@ -15,7 +15,7 @@ public sealed class ServiceController : IController
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
-        _index.Follow(change, before);
+        _index.Update(change, before);
         return change.Keys is { } keys
             ? keys.SelectMany(key => Affected(key, change.Snapshot, before))
             : All(change.Snapshot);

@@ -22,7 +22,7 @@ internal sealed class ServiceIndex
         return Named(service.Spec.Name).Concat(Named(service.Id.Value));
     }
 
-    public void Follow(StateChange change, StateSnapshot before)
+    public void Update(StateChange change, StateSnapshot before)
     {
         if (change.Keys is { } keys)
         {

@@ -12,7 +12,7 @@ public static class ServiceReconciler
     {
         if (context.State.Service(id) is not { } service)
             return Removal.Decide(new TaskPlan(context, id), id);
-        return SteadyService.Is(context.State, service, HistoryLimitOf(context.State))
+        return SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State))
             ? Decision.Nothing
             : Reconcile(context, service);
     }
@@ -23,7 +23,7 @@ public static class ServiceReconciler
         var (id, plan, history) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
         var progress = new UpdateProgress(plan, service);
         // Changes to the service itself are committed alone; its tasks are reconciled afterwards.
-        var serviceChanges = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.Failure();
+        var serviceChanges = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.FailureChanges();
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
         if (OneShots.AwaitedBy(context.State, service) is not null)
@@ -33,7 +33,7 @@ public static class ServiceReconciler
         var decision = plan.ToDecision();
         // Checking for the update's end may request a wake-up, so the decision is built again.
         if (decision.Changes.IsEmpty)
-            return progress.End() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
+            return progress.CompletionChange() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
         // A concurrent change to the service or its autoscaled count must reject these changes.
         Change[] preconditions = context.State.AutoscalerOf(id) is { } count
             ? [Change.Require(service), Change.Require(count)]
@@ -60,7 +60,7 @@ public static class ServiceReconciler
                 break;
             case ModeKind.Global:
                 Scaling.StopDuplicates(plan, progress);
-                Coverage.Apply(plan, service.Id, run: 0, progress.TemplateFor(null));
+                GlobalTasks.Apply(plan, service.Id, run: 0, progress.TemplateFor(null));
                 Replacement.Apply(plan, progress);
                 break;
             case ModeKind.ReplicatedJob or ModeKind.GlobalJob:
@@ -69,8 +69,8 @@ public static class ServiceReconciler
         }
         RollingUpdate.Apply(plan, progress);
         if (service.Spec.Mode.Kind == ModeKind.Global)
-            Coverage.StopExcluded(plan, service, progress);
-        RollingUpdate.Promote(plan, progress);
+            GlobalTasks.StopExcluded(plan, service, progress);
+        RollingUpdate.StartPrepared(plan, progress);
     }
 
     private static int HistoryLimitOf(StateSnapshot state) =>

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Services;
 /// The leader's side of a trial with <see cref="Assignment.HasStandby"/>. The old tasks keep running as standbys until
 /// a node reports that a new task has passed its trial. They take over if the new version fails before that. Pure.
 /// </summary>
-internal sealed class StandbyTrial
+public sealed class StandbyTrial
 {
     /// <summary>The slots that have a standby and do not count against the parallelism.</summary>
     private readonly HashSet<TaskSlot> _extraSlots;
@@ -15,17 +15,17 @@ internal sealed class StandbyTrial
     private StandbyTrial(HashSet<TaskSlot> extraSlots) => _extraSlots = extraSlots;
 
     /// <returns>null unless a trial is in progress</returns>
-    public static StandbyTrial? Of(TaskPlan plan, Service service, int parallelism)
+    internal static StandbyTrial? Of(TaskPlan plan, Service service, int parallelism)
     {
         if (!UpdateTrials.UsesStandbys(plan.State, service))
             return null;
-        var isNew = ServingByVersion(plan.Wanted, service);
+        var isNew = ServingByVersion(plan.Active, service);
         if (!IsUnproven(isNew))
             return null;
-        var oldSlots = isNew[false].Select(task => task.Place).ToHashSet();
+        var oldSlots = isNew[false].Select(task => task.SlotKey).ToHashSet();
         return new StandbyTrial(
         [
-            .. isNew[true].OrderBy(task => task.RunningSince).Select(task => task.Place)
+            .. isNew[true].OrderBy(task => task.RunningSince).Select(task => task.SlotKey)
                 .Where(oldSlots.Contains).Take(parallelism),
         ]);
     }
@@ -36,8 +36,8 @@ internal sealed class StandbyTrial
         if (!UpdateTrials.UsesStandbys(state, service))
             return [];
         var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
-        var replaced = isNew[true].Select(task => task.Place).ToHashSet();
-        return [.. isNew[false].Where(task => replaced.Contains(task.Place)).Select(task => task.Id)];
+        var replaced = isNew[true].Select(task => task.SlotKey).ToHashSet();
+        return [.. isNew[false].Where(task => replaced.Contains(task.SlotKey)).Select(task => task.Id)];
     }
 
     /// <summary>The tasks that get requests only through the proxies, which can retry them on a standby.</summary>
@@ -58,6 +58,6 @@ internal sealed class StandbyTrial
 
     /// <returns>true for the tasks of the newest template</returns>
     private static ILookup<bool, ServiceTask> ServingByVersion(IEnumerable<ServiceTask> tasks, Service service) => tasks
-        .Where(task => task is { Status.Serves: true, Desired: <= TaskState.Complete })
+        .Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
         .ToLookup(task => task.Revision == service.TemplateRevision);
 }

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Services;
 /// Holds back a service's prepared tasks until its dependencies are ready. Applies to the first start and to every
 /// task of a job. A service that has run before restarts even if a dependency is unavailable.
 /// </summary>
-internal static class StartGate
+public static class StartGate
 {
     /// <returns>what the tasks wait for; null if they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, Service service)
@@ -40,7 +40,7 @@ internal static class StartGate
         if (condition == StartCondition.Completed)
             return isMet ? null : $"waiting for {other.Spec.Name} to complete";
         if (!isMet)
-            return $"waiting for {other.Spec.Name} to be {StartOrder.Word(condition)}";
+            return $"waiting for {other.Spec.Name} to be {StartOrder.NameOf(condition)}";
         if (isPostHook || !IsReplacingTasks(other))
             return null;
         var runsOnce = OneShots.Includes(state, service) || IsOneShot(state, service);
@@ -51,7 +51,7 @@ internal static class StartGate
     private static string? ReasonToDelayRestart(StateSnapshot state, Service service)
     {
         if (service.Spec.Template.Restart?.MaxAttempts is null or 0
-            || state.TasksOf(service.Id).Values.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task)))
+            || state.TasksOf(service.Id).Values.Any(task => task.Status.IsServing && !NodeFitness.IsLost(state, task)))
             return null;
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
         {
@@ -60,7 +60,7 @@ internal static class StartGate
                 || state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
                 continue;
             if (!HasReached(state, other, condition) && state.TasksOf(other.Id).Values.Any(IsAboutToServe))
-                return $"waiting for {other.Spec.Name} to be {StartOrder.Word(condition)}";
+                return $"waiting for {other.Spec.Name} to be {StartOrder.NameOf(condition)}";
         }
         return null;
 
@@ -70,7 +70,7 @@ internal static class StartGate
             if (task is not { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } })
                 return false;
             if (task.Status.State.IsTerminal())
-                return !Restarts.IsLast(state, task);
+                return !Restarts.IsFinal(state, task);
             return !NodeFitness.IsLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
         }
     }
@@ -83,12 +83,12 @@ internal static class StartGate
 
     /// <summary>A canary stage may last for days, and replaces no further task meanwhile.</summary>
     private static bool IsReplacingTasks(Service service) =>
-        service.UpdateStatus is { IsUnderWay: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
+        service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
     private static bool IsOneShot(StateSnapshot state, Service service) =>
         service.Spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure
-        && service.UpdateStatus is { IsUnderWay: true }
+        && service.UpdateStatus is { IsInProgress: true }
         && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);
 
     /// <summary>A pod may crash or stay in an init container until the hook has run, so both count as begun.</summary>
@@ -98,7 +98,7 @@ internal static class StartGate
         if (service.Spec.Mode.IsPerNode ? !tasks.Any() : state.ReplicasOf(service) == 0)
             return true;
         var upToDate = new UpToDate(state, service);
-        return tasks.Any(task => upToDate.Is(task) && HasStartedContainer(task));
+        return tasks.Any(task => upToDate.Includes(task) && HasStartedContainer(task));
     }
 
     private static bool HasStartedContainer(ServiceTask task) => task.Status.State == TaskState.Starting
@@ -112,20 +112,20 @@ internal static class StartGate
         // An idle service was ready when it was scaled to zero, and only a request starts it again.
         if (condition != StartCondition.Completed && state.IsIdle(service))
             return true;
-        var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+        var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
             && (condition == StartCondition.Completed || task.Status.State.IsTerminal()
                 || !NodeFitness.IsLost(state, task)));
         // A migration must not start against a database that is about to stop.
-        if (condition != StartCondition.Completed && service.UpdateStatus is { IsUnderWay: true }
-            && !UpdateGate.Holds(state, service))
-            wanted = wanted.Where(new UpToDate(state, service).Is);
+        if (condition != StartCondition.Completed && service.UpdateStatus is { IsInProgress: true }
+            && !UpdateGate.IsBlocked(state, service))
+            active = active.Where(new UpToDate(state, service).Includes);
         return condition switch
         {
-            StartCondition.Started => wanted.Any(task =>
+            StartCondition.Started => active.Any(task =>
                 task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
-            StartCondition.Healthy => wanted.Any(task => task.Status.CurrentState == TaskState.Running),
-            StartCondition.Completed => wanted.Any() && wanted.All(task => task.Status.State == TaskState.Complete)
-                && wanted.All(new UpToDate(state, service).Is),
+            StartCondition.Healthy => active.Any(task => task.Status.CurrentState == TaskState.Running),
+            StartCondition.Completed => active.Any() && active.All(task => task.Status.State == TaskState.Complete)
+                && active.All(new UpToDate(state, service).Includes),
         };
     }
 }

@@ -15,17 +15,17 @@ internal static class SteadyService
     /// task waits for a delay or another task.
     /// </summary>
     /// <param name="historyLimit">the number of tasks kept per slot</param>
-    public static bool Is(StateSnapshot state, Service service, int historyLimit)
+    public static bool IsSteady(StateSnapshot state, Service service, int historyLimit)
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated
-            || service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true }
+            || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true }
             || OneShots.AwaitedBy(state, service) is not null)
             return false;
         var tasks = state.TasksOf(service.Id);
         var replicas = state.ReplicasOf(service);
         if ((ulong)tasks.Count < replicas)
             return false;
-        var (kept, wanted, count) = (new int[replicas], new bool[replicas], 0UL);
+        var (kept, isFilled, count) = (new int[replicas], new bool[replicas], 0UL);
         var maxKept = historyLimit < 0 ? int.MaxValue : Math.Max(historyLimit, 1);
         foreach (var task in tasks.Values)
         {
@@ -34,16 +34,16 @@ internal static class SteadyService
                 return false;
             if (task.Desired == TaskState.Shutdown && task.Status.State.IsTerminal())
                 continue;
-            if (wanted[slot] || !IsSettled(state, service, task))
+            if (isFilled[slot] || !IsSettled(state, service, task))
                 return false;
-            wanted[slot] = true;
+            isFilled[slot] = true;
             count++;
         }
         return count == replicas;
     }
 
     private static bool IsSettled(StateSnapshot state, Service service, ServiceTask task) =>
-        task is { Desired: TaskState.Running, Eviction: null, OnlyNode: null, Run: 0 }
+        task is { Desired: TaskState.Running, Eviction: null, PinnedNode: null, Run: 0 }
         && task.Revision == service.TemplateRevision && !task.Status.State.IsTerminal()
         && (task.NodeId is not { } id
             || state.Node(id) is { IsDown: false, Spec.Availability: not Availability.Drain })

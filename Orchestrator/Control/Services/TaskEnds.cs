@@ -3,18 +3,18 @@ using Orchestrator.Control.Safety;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Decides whether a task exit that no manager requested counts as a failure. Pure.</summary>
-internal static class TaskEnds
+public static class TaskEnds
 {
     /// <summary>
     /// The task has ended, and that counts against restart attempts, backoff limits and updates. The caller decides
     /// whether a completion counts.
     /// </summary>
-    public static bool Counts(ServiceTask task) =>
+    public static bool CountsAsFailure(ServiceTask task) =>
         task.Status.State.IsTerminal() && StopRules.Of(CauseOf(task)).IsFailure;
 
     /// <summary>The task has failed or was rejected, and neither its host nor its engine caused that.</summary>
     public static bool HasFailed(ServiceTask task) =>
-        task.Status.State is TaskState.Failed or TaskState.Rejected && Counts(task);
+        task.Status.State is TaskState.Failed or TaskState.Rejected && CountsAsFailure(task);
 
     /// <summary>Orphaned: an isolated node stopped the task, the engine never ran it, or the node is lost.</summary>
     public static StopCause CauseOf(ServiceTask ended) => ended.Status

@@ -22,8 +22,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     private readonly HashSet<TaskId> _standby = [];
     private ImmutableArray<ServiceTask>? _copy;
-    private ImmutableArray<ServiceTask>? _wanted;
-    private HashSet<TaskSlot>? _done;
+    private ImmutableArray<ServiceTask>? _active;
+    private HashSet<TaskSlot>? _completedSlots;
     private DateTimeOffset? _wakeAt;
     private AvailabilityGate? _gate;
 
@@ -56,21 +56,21 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public ImmutableArray<ServiceTask> Tasks => _copy ??= [.. _tasks.Values];
 
     /// <summary>The tasks that are desired to run and not on standby.</summary>
-    public ImmutableArray<ServiceTask> Wanted =>
-        _wanted ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsOnStandby(task))];
+    public ImmutableArray<ServiceTask> Active =>
+        _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsOnStandby(task))];
 
     /// <summary>A job's completed slots, including those whose task completed after a stop request.</summary>
-    public IReadOnlySet<TaskSlot> Done => _done ??= Tasks
+    public IReadOnlySet<TaskSlot> CompletedSlots => _completedSlots ??= Tasks
         .Where(task => task is { Run: > 0, Desired: < TaskState.Remove, Status.State: TaskState.Complete })
-        .Select(task => task.Place).ToHashSet();
+        .Select(task => task.SlotKey).ToHashSet();
 
     public ServiceTask? Find(TaskId id) => _tasks.GetValueOrDefault(id.Value);
 
-    /// <summary>Hides the task from <see cref="Wanted"/> without changing it; see <see cref="Failover"/>.</summary>
+    /// <summary>Hides the task from <see cref="Active"/> without changing it; see <see cref="Failover"/>.</summary>
     public void PutOnStandby(ServiceTask task)
     {
         _standby.Add(task.Id);
-        _wanted = null;
+        _active = null;
     }
 
     public bool IsOnStandby(ServiceTask task) => _standby.Contains(task.Id);
@@ -138,10 +138,10 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     }
 
     /// <summary>Cancels the task's move and starts its cooldown.</summary>
-    public void Keep(ServiceTask task, DateTimeOffset until) =>
+    public void CancelMove(ServiceTask task, DateTimeOffset until) =>
         Put(StopPermit.CancelMove(_tasks[task.Key]) with { StaysUntil = until });
 
-    public void Observe(ServiceTask task, TaskState state, string message) =>
+    public void SetState(ServiceTask task, TaskState state, string message) =>
         Put(_tasks[task.Key] with
         {
             Status = _tasks[task.Key].Status with { State = state, Message = message, Error = "", Timestamp = Now },
@@ -167,14 +167,14 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             ServiceId = service,
             Run = slot.Run,
             Slot = slot.Number,
-            OnlyNode = slot.Node,
+            PinnedNode = slot.Node,
             Revision = revision,
             Status = new TaskStatus { State = TaskState.Pending, Timestamp = Now, Message = "pending task scheduling" },
             Restart = restart,
         };
         // Other tasks are only prepared. RollingUpdate.StartPrepared starts them.
         var startsAtOnce = restart is null && WaitsFor is null && !IsOrdered && !MustRunAlone(revision);
-        Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Held(task));
+        Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Prepared(task));
     }
 
     /// <summary>Requests another reconciliation at this time.</summary>
@@ -197,12 +197,12 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         var before = context.State.TasksOf(service);
         var changes = ImmutableArray.CreateBuilder<Change>();
         foreach (var key in _touched)
-            if (before.TryGetValue(key, out var gone) && !_tasks.ContainsKey(key))
-                changes.Add(Change.Delete(gone));
+            if (before.TryGetValue(key, out var deleted) && !_tasks.ContainsKey(key))
+                changes.Add(Change.Delete(deleted));
         // Keeps the changes of a slot adjacent, because the decision may be split into several transactions.
         foreach (var task in _touched.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
             .OrderBy(task => task.Run).ThenBy(task => task.Slot)
-            .ThenBy(task => task.OnlyNode?.Value, StringComparer.Ordinal))
+            .ThenBy(task => task.PinnedNode?.Value, StringComparer.Ordinal))
             changes.Add(before.ContainsKey(task.Key)
                 ? Change.Update(task with { Meta = task.Meta.Touched(Now) })
                 : Change.Create(task));
@@ -227,7 +227,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>An exclusive task or a volume's single writer may have to wait for a predecessor to stop.</summary>
     private bool MustRunAlone(ulong revision) => State.Revision(service, revision)?.Spec is { } spec
-        && (Exclusiveness.IsOnePerSlot(spec) || WritableMounts.NeedSingleWriter(spec.Template, null));
+        && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.NeedSingleWriter(spec.Template, null));
 
     private StopPermit? PermitFor(ServiceTask[] tasks, StopCause cause, AvailabilityGate? gate = null)
     {
@@ -258,6 +258,6 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private void Touch(string key)
     {
         _touched.Add(key);
-        (_copy, _wanted, _done) = (null, null, null);
+        (_copy, _active, _completedSlots) = (null, null, null);
     }
 }

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Services;
 /// Compares specs by their normalized template and endpoint, to decide whether tasks are up to date. Clients resubmit
 /// a service with <c>{}</c> in place of null, and that must not restart any task.
 /// </summary>
-internal static class TemplateIdentity
+public static class TemplateIdentity
 {
     private static readonly ConditionalWeakTable<ServiceSpec, byte[]> Versions = [];
 
@@ -73,14 +73,14 @@ internal static class TemplateIdentity
 
     private static ImmutableSortedDictionary<string, string> TaskLabels(ServiceSpec spec)
     {
-        var labels = StringMap.Empty.AddRange(Exclusiveness.RequestedLabels(spec).Where(label =>
+        var labels = StringMap.Empty.AddRange(ExclusiveServices.RequestedLabels(spec).Where(label =>
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
         return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
     }
 
     /// <summary>Pinning the version of a secret or config does not change the tasks.</summary>
     private static ServiceSpec WithoutPins(ServiceSpec spec) =>
-        ServiceFiles.With(spec, reference => reference with { IsPinned = false });
+        ServiceFiles.MapReferences(spec, reference => reference with { IsPinned = false });
 
     private static TaskTemplate Normalize(TaskTemplate template) => template with
     {

@@ -8,34 +8,34 @@ namespace Orchestrator.Control.Services;
 /// Decides which tasks can keep running after a template change: those that would run identically and whose node meets
 /// the new constraints. The restart policy is always read from the current spec.
 /// </summary>
-internal sealed class UpToDate(StateSnapshot state, Service service)
+public sealed class UpToDate(StateSnapshot state, Service service)
 {
-    private readonly Dictionary<ulong, bool> _runAlike = [];
+    private readonly Dictionary<ulong, bool> _isEquivalent = [];
 
-    public bool Is(ServiceTask task) => RunsTemplate(task) || AwaitsDeletion(task);
+    public bool Includes(ServiceTask task) => RunsTemplate(task) || AwaitsDeletion(task);
 
-    /// <summary>Unlike <see cref="Is"/>, false for an old pod that the strategy OnDelete keeps.</summary>
+    /// <summary>Unlike <see cref="Includes"/>, false for an old pod that the strategy OnDelete keeps.</summary>
     public bool RunsTemplate(ServiceTask task) => task.Revision == service.TemplateRevision
-        || (RunsAlike(task) && (task.Status.State.IsTerminal() || (task.NodeId is { } id && state.Node(id) is { } node
+        || (IsEquivalent(task) && (task.Status.State.IsTerminal() || (task.NodeId is { } id && state.Node(id) is { } node
             && PlacementFit.Allows(node, service.Spec))));
 
     /// <summary>The task's old constraints no longer apply, because the current spec allows the node.</summary>
     public static bool MayStay(StateSnapshot state, ServiceTask task, Node node) =>
         state.Service(task.ServiceId) is { } service && service.TemplateRevision != task.Revision
-        && new UpToDate(state, service).RunsAlike(task) && PlacementFit.Allows(node, service.Spec);
+        && new UpToDate(state, service).IsEquivalent(task) && PlacementFit.Allows(node, service.Spec);
 
     /// <summary>With the strategy OnDelete, only a forced update replaces pods.</summary>
     private bool AwaitsDeletion(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)
         && state.SpecOf(task).Template.ForceUpdate >= service.Spec.Template.ForceUpdate;
 
-    private bool RunsAlike(ServiceTask task)
+    private bool IsEquivalent(ServiceTask task)
     {
-        if (!_runAlike.TryGetValue(task.Revision, out var runsAlike))
-            _runAlike.Add(task.Revision, runsAlike = state.Revision(service.Id, service.TemplateRevision) is { } newest
+        if (!_isEquivalent.TryGetValue(task.Revision, out var isEquivalent))
+            _isEquivalent.Add(task.Revision, isEquivalent = state.Revision(service.Id, service.TemplateRevision) is { } newest
                 && TemplateIdentity.AreEquivalent(state.SpecOf(task), newest.Spec)
                 && Attachments(state.SpecOf(task)).SequenceEqual(Attachments(newest.Spec))
                 && (state.Level >= Formats.DataSafety || HaveSameAliasesAndPorts(state.SpecOf(task), newest.Spec)));
-        return runsAlike;
+        return isEquivalent;
     }
 
     /// <summary>Otherwise a manager before 0.4 reports the task as outdated, and its clients wait forever.</summary>

@@ -11,9 +11,9 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
         // An ordered service scales down first, so that it misses only one member at a time.
         if (plan.IsOrdered && Scaling.IsRemoving(plan))
             return new(0, 0, progress.CanariesLeft);
-        var moves = slots.Where(slot => slot is { Cause: not StopCause.Update, Successor.Status.Serves: false });
-        var underWay = plan.Wanted.Where(progress.IsMoving).Concat(moves.Select(slot => slot.Old))
-            .Select(task => task.Place)
+        var moves = slots.Where(slot => slot is { Cause: not StopCause.Update, Successor.Status.IsServing: false });
+        var underWay = plan.Active.Where(progress.IsUpdating).Concat(moves.Select(slot => slot.Old))
+            .Select(task => task.SlotKey)
             .Except(HeldResources.SurplusSlots(plan, progress, Array.ConvertAll(slots, slot => slot.Old))).Count();
         var suspended = slots.Count(slot => slot.Phase == SlotPhase.Suspended);
         return new(progress.Parallelism - underWay - suspended, Stalled(plan, progress, slots), progress.CanariesLeft);

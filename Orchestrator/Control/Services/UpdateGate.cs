@@ -8,9 +8,9 @@ namespace Orchestrator.Control.Services;
 /// Delays an update until the jobs that the service depends on have completed their new run. Nothing is stored: the
 /// update continues as soon as a run succeeds. A rollback waits only for <see cref="Service.AwaitedTasks"/>. Pure.
 /// </summary>
-internal static class UpdateGate
+public static class UpdateGate
 {
-    public static bool Holds(StateSnapshot state, Service service) =>
+    public static bool IsBlocked(StateSnapshot state, Service service) =>
         Awaited(state, service).Any() || AwaitedOneShot(state, service) is not null
         || service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 
@@ -38,11 +38,11 @@ internal static class UpdateGate
             : [];
 
     private static string? AwaitedOneShot(StateSnapshot state, Service service) =>
-        service.UpdateStatus is { IsUnderWay: true } ? OneShots.AwaitedBy(state, service) : null;
+        service.UpdateStatus is { IsInProgress: true } ? OneShots.AwaitedBy(state, service) : null;
 
     private static UpdateStatus? WithBlockedStops(StateSnapshot state, Service service)
     {
-        if (service.UpdateStatus is not { IsUnderWay: true } status
+        if (service.UpdateStatus is not { IsInProgress: true } status
             || new BlockedStops(state).ReasonOfUpdate(service) is not { } reason)
             return service.UpdateStatus;
         var wait = $"waits for a task that cannot stop yet: {reason}";
@@ -68,16 +68,16 @@ internal static class UpdateGate
         if (service.PreviousRevision is null
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted })
             return JobOutcome.Failed;
-        var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
-        if (wanted.Count == 0)
+        var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
+        if (active.Count == 0)
             return service.Spec.Mode.Kind == ModeKind.Replicated && state.ReplicasOf(service) == 0
                 ? JobOutcome.Complete
                 : JobOutcome.Open;
-        var current = wanted.FindAll(new UpToDate(state, service).Is);
-        if (current.Count(task => task.Status.State == TaskState.Complete) == wanted.Count)
+        var current = active.FindAll(new UpToDate(state, service).Includes);
+        if (current.Count(task => task.Status.State == TaskState.Complete) == active.Count)
             return JobOutcome.Complete;
         return service.UpdateStatus is { HasFailed: true }
-            || current.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsLast(state, task))
+            || current.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(state, task))
             ? JobOutcome.Failed
             : JobOutcome.Open;
     }

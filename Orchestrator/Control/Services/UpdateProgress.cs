@@ -34,7 +34,7 @@ internal sealed class UpdateProgress
     /// <summary>The update waits for a job or for a node, and tasks keep their templates meanwhile.</summary>
     private readonly bool _isOnHold;
 
-    /// <summary>See <see cref="Coverage.ReasonToHoldUpdate"/>.</summary>
+    /// <summary>See <see cref="GlobalTasks.ReasonToHoldUpdate"/>.</summary>
     private readonly string? _missingNode;
 
     private readonly Dictionary<TaskId, bool> _misplaced = [];
@@ -51,7 +51,7 @@ internal sealed class UpdateProgress
     private bool? _keepsOldTasks;
 
     /// <summary>Null if no update is in progress, or it replaces no task, or version 0.1 began it.</summary>
-    private readonly DateTimeOffset? _began;
+    private readonly DateTimeOffset? _startedAt;
 
     public UpdateProgress(TaskPlan plan, Service service)
     {
@@ -59,23 +59,23 @@ internal sealed class UpdateProgress
         _upToDate = new UpToDate(plan.State, service);
         _stopping = new(() => plan.State.TasksOf(service.Id).Values
             .Where(task => RollingUpdate.IsStopping(plan.State, task))
-            .DistinctBy(task => task.Place).ToDictionary(task => task.Place));
-        _began = _status is { IsUnderWay: true, From: { } from } && from != service.TemplateRevision
+            .DistinctBy(task => task.SlotKey).ToDictionary(task => task.SlotKey));
+        _startedAt = _status is { IsInProgress: true, From: { } from } && from != service.TemplateRevision
             ? _status.StartedAt
             : null;
         var isRollback = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
         Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
         if (Policy.FailureAction != FailureAction.Continue)
-            _missingNode = Coverage.ReasonToHoldUpdate(plan.State, service);
-        _isOnHold = _missingNode is not null || UpdateGate.Holds(plan.State, service);
+            _missingNode = GlobalTasks.ReasonToHoldUpdate(plan.State, service);
+        _isOnHold = _missingNode is not null || UpdateGate.IsBlocked(plan.State, service);
         _standbyTrial = StandbyTrial.Of(plan, service, Parallelism);
-        if (_began is { } began && RolloutRetries.AppliesTo(service))
+        if (_startedAt is { } began && RolloutRetries.AppliesTo(service))
             _retries = new RolloutRetries(plan, service, began, Monitor);
         if (_retries is { IsRetrying: true })
-            _slotsDuringRetry = [.. NewSlots().Select(task => task.Place)];
+            _slotsDuringRetry = [.. NewSlots().Select(task => task.SlotKey)];
         if (!CanaryAnalysis.Applies(service))
             return;
-        _canaries = plan.Wanted.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.Place);
+        _canaries = plan.Active.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.SlotKey);
         _hasAllCanaries = CanariesLeft <= 0;
     }
 
@@ -94,16 +94,16 @@ internal sealed class UpdateProgress
     {
         if (IsOutdated(task))
             return StopCause.Update;
-        if (task is { Run: 0, Eviction.Drains: true })
+        if (task is { Run: 0, Eviction.IsDrain: true })
             return StopCause.Drain;
         if (IsMisplaced(task))
             return StopCause.Constraints;
-        return task is { Run: 0, Eviction.Gentle: true } ? StopCause.Rebalancing : null;
+        return task is { Run: 0, Eviction.IsGraceful: true } ? StopCause.Rebalancing : null;
     }
 
     private bool IsMisplaced(ServiceTask task)
     {
-        if (task is not { Run: 0, OnlyNode: null, Status.State: TaskState.Running }
+        if (task is not { Run: 0, PinnedNode: null, Status.State: TaskState.Running }
             || _plan.State.SpecOf(task).Template.Placement is not { Constraints.IsEmpty: false })
             return false;
         if (!_misplaced.TryGetValue(task.Id, out var isMisplaced))
@@ -119,13 +119,13 @@ internal sealed class UpdateProgress
     public bool IsOutdated(ServiceTask task)
     {
         var isSuspended = _status is { IsPaused: true } || _isOnHold;
-        if (task.Run != 0 || isSuspended || _upToDate.Is(task))
+        if (task.Run != 0 || isSuspended || _upToDate.Includes(task))
             return false;
-        return !IsHeld(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
+        return !IsNodeBlocked(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
     }
 
     /// <summary>While a slot is retried, the remaining old tasks are restarted and moved as in a pause.</summary>
-    private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.Place) == false;
+    private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.SlotKey) == false;
 
     /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
     public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
@@ -139,15 +139,15 @@ internal sealed class UpdateProgress
     /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
     /// canary without a node may need the resources of the task beside it.
     /// </summary>
-    private bool AwaitsAnalysis(ServiceTask task) => _canaries is not null && (_canaries.Contains(task.Place)
-        ? CanRunBesideCanary(task) && !_canaries[task.Place].All(HeldResources.IsRefused)
+    private bool AwaitsAnalysis(ServiceTask task) => _canaries is not null && (_canaries.Contains(task.SlotKey)
+        ? CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.IsRefused)
         : _hasAllCanaries);
 
     /// <summary>The current replacements of the leaving tasks, keyed by <see cref="SlotOf"/>.</summary>
     public Dictionary<TaskSlot, ServiceTask> Successors()
     {
         var successors = new Dictionary<TaskSlot, ServiceTask>();
-        foreach (var task in _plan.Wanted)
+        foreach (var task in _plan.Active)
             if (!IsLeaving(task))
                 successors.TryAdd(SlotOf(task), task);
         return successors;
@@ -160,7 +160,7 @@ internal sealed class UpdateProgress
     /// <summary>The task must stop before its replacement starts.</summary>
     public bool StopsFirst(ServiceTask leaving)
     {
-        if (Exclusiveness.IsOnePerSlot(_service.Spec) || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
+        if (ExclusiveServices.IsOnePerSlot(_service.Spec) || ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(leaving))
             || IsSingleWriter(leaving))
             return true;
         if (StaysBesideCanary(leaving))
@@ -182,7 +182,7 @@ internal sealed class UpdateProgress
 
     private bool CanRunBesideCanary(ServiceTask task) =>
         KeepsOldTasks && !_upToDate.RunsTemplate(task) && !IsSingleWriter(task)
-        && !Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(task));
+        && !ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(task));
 
     /// <summary>
     /// The key that matches a task with its replacement; it is never stored. A canary beside an old task has a
@@ -193,8 +193,8 @@ internal sealed class UpdateProgress
         var isCanary = KeepsOldTasks && task.Revision == _service.TemplateRevision
             && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null });
         var isBesideOldTask = isCanary
-            && _plan.Wanted.Any(other => other.Place == task.Place && CanRunBesideCanary(other) && !IsOutdated(other));
-        return isBesideOldTask ? task.Place with { Number = ~task.Slot } : task.Place;
+            && _plan.Active.Any(other => other.SlotKey == task.SlotKey && CanRunBesideCanary(other) && !IsOutdated(other));
+        return isBesideOldTask ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey;
     }
 
     /// <summary>The task has the pre-update template, so it wins over one of a failed or superseded update.</summary>
@@ -204,7 +204,7 @@ internal sealed class UpdateProgress
             || (CanarySplit.IsCanaryStage(_service) && CanarySplit.IsRequested(_service.Spec)));
 
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
-        && CanarySplit.IsRequested(_service.Spec) && !Exclusiveness.IsOnePerSlot(_service.Spec)
+        && CanarySplit.IsRequested(_service.Spec) && !ExclusiveServices.IsOnePerSlot(_service.Spec)
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
     /// <summary>
@@ -215,7 +215,7 @@ internal sealed class UpdateProgress
     {
         _ when replaced is { Run: > 0 } =>
             _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision,
-        _ when replaced is not null && WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Is(replaced)
+        _ when replaced is not null && WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Includes(replaced)
             && !HasFailedNow(replaced) => IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision,
         { From: { } before } when _isOnHold || _slotsDuringRetry is not null => replaced?.Revision ?? before,
         { State: UpdateState.Paused, From: { } before } when replaced is null || HasFailedNow(replaced) => before,
@@ -236,14 +236,14 @@ internal sealed class UpdateProgress
     public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
 
     /// <summary>The update of the task's slot is still in progress, and counts against the parallelism.</summary>
-    public bool IsMoving(ServiceTask task)
+    public bool IsUpdating(ServiceTask task)
     {
         if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
-            || Restarts.IsLast(_plan.State, task) || AwaitsTurn(task))
+            || Restarts.IsFinal(_plan.State, task) || AwaitsTurn(task))
             return false;
-        if (!task.Status.Serves || _retries?.IsUnproven(task) == true)
+        if (!task.Status.IsServing || _retries?.IsUnproven(task) == true)
             return true;
-        if (_standbyTrial?.AllowsNextSlot(task.Place) == false)
+        if (_standbyTrial?.AllowsNextSlot(task.SlotKey) == false)
             return true;
         var delay = Policy.Delay >= Trial || _standbyTrial is not null || IsTrialOver ? Policy.Delay : Trial;
         return IsNew(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
@@ -251,8 +251,8 @@ internal sealed class UpdateProgress
 
     /// <summary>A new task has passed the trial, or no update runs, or the monitor period is shorter.</summary>
     private bool IsTrialOver => _isTrialOver ??= _status is not { State: UpdateState.Updating } || Monitor < Trial
-        || _plan.Wanted.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
-            && task.Status.Serves && task.RunningSince + Trial <= _plan.Now);
+        || _plan.Active.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
+            && task.Status.IsServing && task.RunningSince + Trial <= _plan.Now);
 
     private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
         && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
@@ -262,33 +262,33 @@ internal sealed class UpdateProgress
         _status is { State: UpdateState.Paused, HasFailed: true, From: not null }
         && task.Revision == _service.TemplateRevision
         && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
-        && !_plan.Wanted.Any(other => other.Id != task.Id && other.Place == task.Place);
+        && !_plan.Active.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey);
 
     /// <summary>The task is bound to a node that accepts no task of the new template.</summary>
-    private bool IsHeld(ServiceTask task) => NodeFitness.IsHeld(_plan.State, task)
-        || (task.OnlyNode is { } only
-            && PlacementFit.ReasonAgainst(_plan.State.Node(only)!, _service.Spec) is not null);
+    private bool IsNodeBlocked(ServiceTask task) => NodeFitness.IsNodeBlocked(_plan.State, task)
+        || (task.PinnedNode is { } only
+            && PlacementFit.RejectionOf(_plan.State.Node(only)!, _service.Spec) is not null);
 
     /// <summary>When this task, or an earlier task of the update in its slot, failed; null if none did.</summary>
     public DateTimeOffset? FailureAt(ServiceTask task)
     {
-        if (_began is null || task.Revision != _service.TemplateRevision)
+        if (_startedAt is null || task.Revision != _service.TemplateRevision)
             return null;
         if (_retries?.FirstFailure(task) is { } first)
             return _retries.IsExhausted(task, first) ? first : null;
         // A task that was created before the update was resumed is waited for as well.
         if ((IsNew(task) || !task.Status.State.IsTerminal()) && HasFailed(task))
             return task.Meta.UpdatedAt;
-        return task.Restart?.UpdateFailedAt is { } before && before >= _began ? before : null;
+        return task.Restart?.UpdateFailedAt is { } before && before >= _startedAt ? before : null;
     }
 
     /// <summary>The <see cref="RestartRecord.UpdateFailedAt"/> of the task's replacement.</summary>
     public DateTimeOffset? FailureToRecord(ServiceTask task) => _retries?.FirstFailure(task) ?? FailureAt(task);
 
     /// <summary>The changes that pause or roll back the update if it has failed; otherwise empty.</summary>
-    public ImmutableArray<Change> Failure()
+    public ImmutableArray<Change> FailureChanges()
     {
-        if (_began is null || Policy.FailureAction == FailureAction.Continue || FailureReason() is not { } reason)
+        if (_startedAt is null || Policy.FailureAction == FailureAction.Continue || FailureReason() is not { } reason)
             return [];
         if (_status!.State == UpdateState.RollbackStarted)
         {
@@ -297,7 +297,7 @@ internal sealed class UpdateProgress
         }
         if (Policy.FailureAction == FailureAction.Rollback)
         {
-            var rollback = Revisions.Back(_plan.State, _service, $"update rolled back {reason}", _plan.Now);
+            var rollback = Revisions.RollBack(_plan.State, _service, $"update rolled back {reason}", _plan.Now);
             if (!rollback.IsEmpty)
                 return rollback;
         }
@@ -308,9 +308,9 @@ internal sealed class UpdateProgress
     /// <returns>null unless the update has failed</returns>
     private string? FailureReason()
     {
-        if (_missingNode is not null && _plan.IsDue(_began!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
+        if (_missingNode is not null && _plan.IsDue(_startedAt!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
             return $"because {_missingNode}";
-        if (_status!.State == UpdateState.Updating && _plan.Wanted.Any(HasLostItsPredecessor)
+        if (_status!.State == UpdateState.Updating && _plan.Active.Any(HasLostItsPredecessor)
             && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec)))
             return "because a task has ended, and no node meets the new constraints";
         var failed = Failed();
@@ -324,8 +324,8 @@ internal sealed class UpdateProgress
                 + (mayNeedPeers ? $". {UpdateTogether}" : "");
         }
         if (_status.State == UpdateState.Updating && Policy.Parallelism > 0
-            && MemberOutages.BrokenByUpdate(_plan.State, _service, _began!.Value) is { } member
-            && _plan.Wanted.Any(task => task.Status.Serves && !_upToDate.Is(task)))
+            && MemberOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value) is { } member
+            && _plan.Active.Any(task => task.Status.IsServing && !_upToDate.Includes(task)))
             return $"due to failure of the update of {member.Spec.Name}, which has the same image. {UpdateTogether}";
         return null;
     }
@@ -333,13 +333,13 @@ internal sealed class UpdateProgress
     /// <summary>
     /// The new task finds no node, and the old task in its slot has ended. Only failing the update restores that task.
     /// </summary>
-    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsRefused(task) && _upToDate.Is(task)
+    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsRefused(task) && _upToDate.Includes(task)
         && task.Restart is { } restart && _plan.Find(restart.Replaces) is { RunningSince: not null } old
-        && old.Status.State.IsTerminal() && !_upToDate.Is(old);
+        && old.Status.State.IsTerminal() && !_upToDate.Includes(old);
 
     /// <summary>One task for each slot in which a new one has failed.</summary>
     private ServiceTask[] Failed() =>
-        [.. _plan.Wanted.Where(task => FailureAt(task) is not null).DistinctBy(task => task.Place)];
+        [.. _plan.Active.Where(task => FailureAt(task) is not null).DistinctBy(task => task.SlotKey)];
 
     private ServiceTask LastOf(ServiceTask[] failed)
     {
@@ -351,47 +351,47 @@ internal sealed class UpdateProgress
 
     /// <summary>How many more slots may be updated before the canaries are promoted.</summary>
     public long CanariesLeft =>
-        _status is { IsUnderWay: true, Canary: > 0 } ? _status.Canary - NewSlots().Count : long.MaxValue;
+        _status is { IsInProgress: true, Canary: > 0 } ? _status.Canary - NewSlots().Count : long.MaxValue;
 
     /// <summary>All canaries have served for the monitor period, so the update can pause for promotion.</summary>
     private bool AreCanariesReady()
     {
-        if (_status is not { IsUnderWay: true, Canary: > 0 })
+        if (_status is not { IsInProgress: true, Canary: > 0 })
             return false;
         var canaries = NewSlots();
         return canaries.Count >= CanaryCount && canaries.All(
-            task => task.Status.Serves && task.RunningSince + Monitor is { } monitorEnd && _plan.IsDue(monitorEnd));
+            task => task.Status.IsServing && task.RunningSince + Monitor is { } monitorEnd && _plan.IsDue(monitorEnd));
     }
 
     private int CanaryCount => KeepsOldTasks ? Math.Min(SlotCount, _status!.Canary) : _status!.Canary;
 
-    private int SlotCount => _plan.Wanted.DistinctBy(task => task.Place).Count();
+    private int SlotCount => _plan.Active.DistinctBy(task => task.SlotKey).Count();
 
     /// <summary>Includes the canaries from before a resumption, which would otherwise add to their number.</summary>
-    private List<ServiceTask> NewSlots() => _began is null ? [] : [.. _plan.Wanted
-        .Where(task => task.Revision == _service.TemplateRevision).DistinctBy(task => task.Place)];
+    private List<ServiceTask> NewSlots() => _startedAt is null ? [] : [.. _plan.Active
+        .Where(task => task.Revision == _service.TemplateRevision).DistinctBy(task => task.SlotKey)];
 
     /// <summary>The change that completes the update, or pauses it for promotion; null if neither is due.</summary>
-    public Change? End()
+    public Change? CompletionChange()
     {
-        if (_status is not { IsUnderWay: true })
+        if (_status is not { IsInProgress: true })
             return null;
         if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
             return null;
         if (_retries is { IsRetrying: true } || _missingNode is not null)
             return null;
-        if (_status.Canary == 0 && _plan.Wanted.Any(IsExcludedByUpdate))
+        if (_status.Canary == 0 && _plan.Active.Any(IsExcludedByUpdate))
             return null;
         var isUnverified = _plan.State.AwaitsVerification(_service);
         if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
             return null; // the autoscaler starts a task
         // If the policy tolerates failures, slots whose new task has failed do not delay the completion.
         var failed = Failed();
-        var stuck = Successors().Values.Where(task => Restarts.IsLast(_plan.State, task)).Concat(failed)
-            .Select(task => task.Place).ToHashSet();
-        if (_plan.Wanted.Any(task => IsUnfinished(task) && !stuck.Contains(task.Place)))
+        var stuck = Successors().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
+            .Select(task => task.SlotKey).ToHashSet();
+        if (_plan.Active.Any(task => IsUnfinished(task) && !stuck.Contains(task.SlotKey)))
             return AreCanariesReady() ? SetStatus(AwaitingPromotion(_status)) : null;
-        var monitorEnd = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
+        var monitorEnd = _plan.Active.Where(IsNew).Max(task => task.RunningSince) + Monitor;
         if (monitorEnd is { } until && !_plan.IsDue(until))
             return null;
         return SetStatus(Completed(_status, failed, isUnverified) with
@@ -403,7 +403,7 @@ internal sealed class UpdateProgress
 
     private UpdateStatus AwaitingPromotion(UpdateStatus status)
     {
-        var message = $"{CanaryCount} of {_plan.Wanted.Length} tasks run the new template, the others are waiting for "
+        var message = $"{CanaryCount} of {_plan.Active.Length} tasks run the new template, the others are waiting for "
             + $"promotion: swarmnet service promote {_service.Spec.Name}{Namespaces.Flag(_service.Namespace)}, "
             + "or abort";
         return status.WithMessage(message) with { State = UpdateState.Paused };
@@ -426,30 +426,30 @@ internal sealed class UpdateProgress
     }
 
     private bool IsExcludedByUpdate(ServiceTask task) =>
-        Coverage.ReasonAgainstRunning(_plan.State, task, _service.Spec) is not null
-        && PlacementFit.Allows(_plan.State.Node(task.OnlyNode!.Value)!, _plan.State.SpecOf(task));
+        GlobalTasks.ExclusionOf(_plan.State, task, _service.Spec) is not null
+        && PlacementFit.Allows(_plan.State.Node(task.PinnedNode!.Value)!, _plan.State.SpecOf(task));
 
     /// <summary>The task was created after the update began.</summary>
-    private bool IsNew(ServiceTask task) => _began is { } began && task.Meta.CreatedAt >= began;
+    private bool IsNew(ServiceTask task) => _startedAt is { } began && task.Meta.CreatedAt >= began;
 
     private bool HasFailed(ServiceTask task)
     {
-        if (task.Status.Serves || task.Status.State == TaskState.Orphaned)
+        if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
             return false;
         var hasOutlastedMonitor = !task.Status.IsOnTrial && task.Meta.UpdatedAt - task.RunningSince >= Monitor;
         // A pod that restarts in place never ends.
         if (task is { Status.Restarts: > 0, Suspension: null } && !hasOutlastedMonitor)
             return true;
         if (task.Status.State.IsTerminal())
-            return TaskEnds.Counts(task) && !hasOutlastedMonitor
-                && !(task.Status.State == TaskState.Complete && Restarts.IsLast(_plan.State, task));
+            return TaskEnds.CountsAsFailure(task) && !hasOutlastedMonitor
+                && !(task.Status.State == TaskState.Complete && Restarts.IsFinal(_plan.State, task));
         // A prepared task may start only after its predecessor has stopped, so it fails only if that takes too long.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return _stopping.Value.TryGetValue(task.Place, out var former) && _plan.IsDue(former.Meta.UpdatedAt
+            return _stopping.Value.TryGetValue(task.SlotKey, out var former) && _plan.IsDue(former.Meta.UpdatedAt
                 + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
                 + ServiceOptions.UpdateDeadline.Of(_service.Spec));
         var start = UnreadySince(task);
-        return _plan.IsDue((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+        return _plan.IsDue((start > _startedAt ? start : _startedAt!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
     }
 
     /// <summary>The start of the task's deadline. Restart delays and waits for lower slots do not count.</summary>
@@ -463,7 +463,7 @@ internal sealed class UpdateProgress
     private string Reason(ServiceTask task) => task.Status switch
     {
         { Error.Length: > 0 } status => $": {status.Error}",
-        { State: TaskState.Ready } when _stopping.Value.TryGetValue(task.Place, out var former) =>
+        { State: TaskState.Ready } when _stopping.Value.TryGetValue(task.SlotKey, out var former) =>
             $": task {former.Id}, which it replaces, has not stopped",
         { State: < TaskState.Running } => ": it did not start in time",
         _ => "",
@@ -471,7 +471,7 @@ internal sealed class UpdateProgress
 
     /// <summary>The slot's update is incomplete. A task that has ended is complete if it is not restarted.</summary>
     private bool IsUnfinished(ServiceTask task) =>
-        !IsHeld(task) && (!_upToDate.Is(task) || (!task.Status.Serves && !Restarts.IsLast(_plan.State, task)));
+        !IsNodeBlocked(task) && (!_upToDate.Includes(task) || (!task.Status.IsServing && !Restarts.IsFinal(_plan.State, task)));
 
     private Change SetStatus(UpdateStatus status) => Change.Update(_service with
     {

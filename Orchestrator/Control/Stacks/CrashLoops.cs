@@ -30,7 +30,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         if (WorkloadUpdates.AppliesTo(spec) || task.Status.Restarts > 0)
         {
             var deadline = since + ServiceOptions.UpdateDeadline.Of(spec);
-            return deadline <= context.Now && !task.Status.Serves
+            return deadline <= context.Now && !task.Status.IsServing
                 ? new(RolloutStage.Failed, reason)
                 : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
         }

@@ -1,23 +1,23 @@
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Records in a stack revision the images that a later deployment without a build reuses. Pure.</summary>
-internal static class DeployedImages
+public static class DeployedImages
 {
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 
-    /// <param name="present">the new revision, with the images that its own deployment has built</param>
+    /// <param name="current">the new revision, with the images that its own deployment has built</param>
     /// <param name="last">the previous revision</param>
-    public static StackRevision Record(StackRevision present, StackRevision? last, IReadOnlyList<StackRevision> all)
+    public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> all)
     {
-        var target = all.FirstOrDefault(item => item.Number == present.RollbackTo);
-        var requested = present.RollbackTo is null ? present.Deployment?.Services ?? [] : [];
+        var target = all.FirstOrDefault(item => item.Number == current.RollbackTo);
+        var requested = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
         var earlier = (target ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
-            [.. present.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
+            [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
         // Compared by digest, because the managers normalize image names.
-        var built = all.SelectMany(item => item.BuiltImages).Concat(present.BuiltImages).Select(DigestOf).ToHashSet();
-        return present with
+        var built = all.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf).ToHashSet();
+        return current with
         {
             Services = services,
             BuiltImages = [.. services.Select(Of).Distinct().Where(image => built.Contains(DigestOf(image)))],

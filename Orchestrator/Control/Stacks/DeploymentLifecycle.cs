@@ -10,13 +10,13 @@ namespace Orchestrator.Control.Stacks;
 /// Superseded by a newer one. An external revision records changes by other commands. Pure.
 /// </summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
-internal static class DeploymentLifecycle
+public static class DeploymentLifecycle
 {
     /// <summary>For conditions whose change triggers no decision, such as the end of a restore.</summary>
     private static readonly TimeSpan Poll = TimeSpan.FromSeconds(5);
 
     /// <summary>Whether an active deployment waits for the service to become ready.</summary>
-    public static bool Await(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } stack
+    public static bool IsAwaited(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } stack
         && new StackRevisions(state.In(service.Namespace), stack).Active
             .Any(revision => revision.Deployment!.Services.Contains(service.Spec.Name));
 
@@ -47,30 +47,30 @@ internal static class DeploymentLifecycle
         if (!history.HasExternalChanges)
             return [];
         // A stack that is being removed must not get a new history.
-        return [Change.Require(anyService), .. history.Store(WithPresentState(context, history))];
+        return [Change.Require(anyService), .. history.Store(WithCurrentState(context, history))];
     }
 
     /// <summary>Brings the history up to date, before a deployment or rollback changes the stack.</summary>
-    public static ImmutableArray<Change> Settle(ReconcileContext context, string stack)
+    public static ImmutableArray<Change> SyncHistory(ReconcileContext context, string stack)
     {
         var history = new StackRevisions(context.State, stack);
-        var next = WithPresentState(context, history).ConvertAll(revision =>
+        var next = WithCurrentState(context, history).ConvertAll(revision =>
             revision.Deployment?.State == DeploymentState.Running
                 ? ApplyStatus(revision, DeploymentProgress.Of(context, revision))
                 : revision);
         return [.. history.Store(next)];
     }
 
-    /// <summary>The state with <see cref="Settle"/> applied. The leader records other commands with a delay.</summary>
-    public static StateSnapshot Settled(ReconcileContext context, string stack)
+    /// <summary>The state with <see cref="SyncHistory"/> applied. The leader records other commands with a delay.</summary>
+    public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack)
     {
         var state = context.State;
         if (state.Level < Formats.Version05 || new StackRevisions(state, stack).Open is not null)
             return state;
-        return StateStore.After(state, new() { Changes = Settle(context, stack) }, out _)!.In(state.Scope!);
+        return StateStore.After(state, new() { Changes = SyncHistory(context, stack) }, out _)!.In(state.Scope!);
     }
 
-    /// <summary>Records a deployment or rollback that is already applied. Call <see cref="Settle"/> first.</summary>
+    /// <summary>Records a deployment or rollback that is already applied. Call <see cref="SyncHistory"/> first.</summary>
     /// <param name="request">the new revision with its deployment, but without its number and objects</param>
     public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision request)
     {
@@ -93,13 +93,13 @@ internal static class DeploymentLifecycle
     }
 
     /// <summary>Adds a deployment that waits for the services that changed since the last success.</summary>
-    public static StackRevision Tracked(StackRevision present, IEnumerable<StackRevision> earlier, DateTimeOffset now)
+    public static StackRevision Tracked(StackRevision current, IEnumerable<StackRevision> earlier, DateTimeOffset now)
     {
         var proven = (earlier.LastOrDefault(item => item.HasSucceeded)?.Services ?? [])
             .ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
-        var changed = present.Services.Select(item => item.Spec)
+        var changed = current.Services.Select(item => item.Spec)
             .Where(spec => !proven.TryGetValue(spec.Name, out var old) || !StackObjects.AreSame(old, spec));
-        return present with
+        return current with
         {
             Deployment = new() { StartedAt = now, Services = [.. changed.Select(spec => spec.Name)] },
         };
@@ -155,16 +155,16 @@ internal static class DeploymentLifecycle
     /// <summary>Both revisions have the same objects, and the new one needs none that the newest one prunes.</summary>
     private static bool IsRepeatedBy(StackRevision newest, StackRevision started, StateSnapshot state)
     {
-        var present = started;
+        var current = started;
         if (newest.Deployment is { IsActive: true } active)
         {
             var pruned = active.Removals.Select(removal => state.Services.GetValueOrDefault(removal.Key)?.Spec.Name);
             if (started.Deployment!.Services.Intersect(pruned).Any())
                 return false;
-            present = new StackObjects(state, started.Stack)
+            current = new StackObjects(state, started.Stack)
                 .RecordIn(started, active.Removals.Union(started.Deployment.Removals));
         }
-        return StackRevisions.HaveSameObjects(newest, present);
+        return StackRevisions.HaveSameObjects(newest, current);
     }
 
     /// <summary>Merges a repeated deployment into the newest revision, instead of adding a revision.</summary>
@@ -203,31 +203,31 @@ internal static class DeploymentLifecycle
     /// The closed revisions, plus an external one if the current state differs. That one replaces the last external
     /// revision if it is still being deployed and its services are unchanged.
     /// </summary>
-    private static List<StackRevision> WithPresentState(ReconcileContext context, StackRevisions history)
+    private static List<StackRevision> WithCurrentState(ReconcileContext context, StackRevisions history)
     {
-        var next = history.WithPresentState(context.Now);
-        if (next is not [.., { Meta.Version: 0, IsExternal: true } present])
+        var next = history.WithCurrentState(context.Now);
+        if (next is not [.., { Meta.Version: 0, IsExternal: true } current])
             return next;
         next.RemoveAt(next.Count - 1);
         var last = next.LastOrDefault();
-        present = present with { MadeBy = AuthorOf(context.State, last, present) };
-        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && Extends(present, last))
+        current = current with { Author = AuthorOf(context.State, last, current) };
+        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && Extends(current, last))
         {
             next.RemoveAt(next.Count - 1);
-            present = present with { Number = last.Number, Meta = last.Meta };
+            current = current with { Number = last.Number, Meta = last.Meta };
         }
-        return [.. next, Tracked(present with { HasFailed = false }, next, context.Now)];
+        return [.. next, Tracked(current with { HasFailed = false }, next, context.Now)];
     }
 
-    private static bool Extends(StackRevision present, StackRevision last) => last.Services
-        .Where(old => last.Deployment!.Services.Contains(old.Spec.Name)).All(old => present.Services.Any(
+    private static bool Extends(StackRevision current, StackRevision last) => last.Services
+        .Where(old => last.Deployment!.Services.Contains(old.Spec.Name)).All(old => current.Services.Any(
             now => now.Spec.Name == old.Spec.Name && TemplateIdentity.AreSameVersion(old.Spec, now.Spec)));
 
-    private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision present)
+    private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision current)
     {
         var known = (last?.Services ?? []).Select(item => (item.Spec.Name, item.Revision));
-        return present.Services.ExceptBy(known, item => (item.Spec.Name, item.Revision))
+        return current.Services.ExceptBy(known, item => (item.Spec.Name, item.Revision))
             .Select(item => state.Revision(state.ServiceNamed(item.Spec.Name)!.Id, item.Revision))
-            .MaxBy(revision => revision?.Meta.CreatedAt)?.MadeBy ?? "";
+            .MaxBy(revision => revision?.Meta.CreatedAt)?.Author ?? "";
     }
 }

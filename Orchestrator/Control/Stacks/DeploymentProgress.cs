@@ -4,7 +4,7 @@ using Orchestrator.Control.Services;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Computes a running deployment's status: the worst status among its services. Pure.</summary>
-internal static class DeploymentProgress
+public static class DeploymentProgress
 {
     /// <param name="context">scoped to the stack's namespace</param>
     public static RolloutStatus Of(ReconcileContext context, StackRevision revision)
@@ -41,7 +41,7 @@ internal static class DeploymentProgress
         if (service is null || !Revisions.WasRolledBack(service))
             return new(RolloutStage.Replaced);
         var status = service.UpdateStatus!;
-        return new(status.IsUnderWay ? RolloutStage.Pending : RolloutStage.Failed, status.Message);
+        return new(status.IsInProgress ? RolloutStage.Pending : RolloutStage.Failed, status.Message);
     }
 
     private static RolloutStatus Of(ReconcileContext context, ServiceRollout rollout, CrashLoops loops)

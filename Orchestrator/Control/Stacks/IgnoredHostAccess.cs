@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Stacks;
 /// Versions 0.1 and 0.2 ignored <c>privileged</c>, <c>devices</c> and <c>pid</c> in a Compose file. Their services keep
 /// running without these until a node allows them. Pure.
 /// </summary>
-internal static class IgnoredHostAccess
+public static class IgnoredHostAccess
 {
     /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
     public static DateTimeOffset? Until(StateSnapshot state)
@@ -31,6 +31,6 @@ internal static class IgnoredHostAccess
             return AgentAbilities.None;
         var isAllowed = state.Level >= Formats.Teams && state.Nodes.Values.Any(node =>
             node.Description.Abilities.HasFlag(requested) && PlacementFit.Allows(node, service.Spec));
-        return isAllowed ? AgentAbilities.None : requested & ~NodeAllowances.RequiredBy(service.Spec.Labels);
+        return isAllowed ? AgentAbilities.None : requested & ~HostAccessSetting.RequiredBy(service.Spec.Labels);
     }
 }

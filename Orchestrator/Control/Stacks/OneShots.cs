@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Stacks;
 /// Keeps a deployment from interrupting a one-shot service that an earlier deployment has started. A one-shot runs to
 /// completion, such as a database migration. Pure.
 /// </summary>
-internal static class OneShots
+public static class OneShots
 {
     /// <summary>The end of a task triggers no reconciliation of the services that wait for it.</summary>
     public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(500);

@@ -13,7 +13,7 @@ namespace Orchestrator.Control.Stacks;
 /// any of them. Pruning therefore waits until the deployment's services are ready. Pure.
 /// </summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
-internal static class Pruning
+public static class Pruning
 {
     /// <summary>False if the last deployment has succeeded, and this one changes no remaining service.</summary>
     /// <param name="services">the names of the services that the deployment describes</param>
@@ -23,7 +23,7 @@ internal static class Pruning
         || OneShots.RunningIn(before, stack).Count > 0
         || services.Select(after.ServiceNamed).OfType<Service>().Any(service =>
             before.Service(service.Id)?.Revision != service.Revision
-            || service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true });
+            || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true });
 
     /// <summary>Whether a service must be removed at once, because another one takes its data or a host port.</summary>
     public static bool MustPrecede(StateSnapshot before, StateSnapshot after, Service pruned) =>

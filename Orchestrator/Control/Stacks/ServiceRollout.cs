@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>From best to worst: a deployment has the worst stage of its services.</summary>
-internal enum RolloutStage
+public enum RolloutStage
 {
     Ready,
     AwaitsPromotion,
@@ -20,7 +20,7 @@ internal enum RolloutStage
 
 /// <param name="Reason">empty if the tasks explain the stage</param>
 /// <param name="WakeAt">when the stage can change without a change of the state</param>
-internal sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateTimeOffset? WakeAt = null)
+public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateTimeOffset? WakeAt = null)
 {
     public static RolloutStatus Ready { get; } = new(RolloutStage.Ready);
 
@@ -42,9 +42,9 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     public bool IsMonitored { get; init; }
 
     /// <summary>The current version's tasks that are desired to run.</summary>
-    public List<ServiceTask> Tasks => field ??= Wanted.FindAll(new UpToDate(_state, service).Is);
+    public List<ServiceTask> Tasks => field ??= Active.FindAll(new UpToDate(_state, service).Includes);
 
-    private List<ServiceTask> Wanted => field ??=
+    private List<ServiceTask> Active => field ??=
     [
         .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
             && task.Run == (service.Job?.LastRun ?? 0)
@@ -60,14 +60,14 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             { State: UpdateState.Paused, Canary: > 0, HasFailed: false } canary =>
                 new(RolloutStage.AwaitsPromotion, canary.Message),
             { IsPaused: true } paused => new(RolloutStage.Failed, paused.Message),
-            { IsUnderWay: true } status => new(RolloutStage.Pending, OneShotReason ?? status.Message),
+            { IsInProgress: true } status => new(RolloutStage.Pending, OneShotReason ?? status.Message),
             _ => OfTasks(),
         };
     }
 
     /// <summary>The task has replaced a crashed one, and has not yet run longer than its predecessors.</summary>
     public bool IsUnproven(ServiceTask task) =>
-        HasCrashed(task) && !(task.Status.Serves && ProvenAt(task) <= context.Now);
+        HasCrashed(task) && !(task.Status.IsServing && ProvenAt(task) <= context.Now);
 
     private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
@@ -94,12 +94,12 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private RolloutStatus OfTasks()
     {
-        if (Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsLast(_state, task)) is { } ended)
+        if (Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task)) is { } ended)
             return new(RolloutStage.Failed, $"task {ended.Id} has failed and is not restarted: {ended.Status.Error}");
-        if (Tasks.Count < Wanted.Count || !Tasks.TrueForAll(IsDone)
+        if (Tasks.Count < Active.Count || !Tasks.TrueForAll(IsDone)
             || _state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task)))
             return new(RolloutStage.Pending, OneShotReason ?? "");
-        var stableAt = Tasks.Where(task => task.Status.Serves)
+        var stableAt = Tasks.Where(task => task.Status.IsServing)
             .Max(task => HasCrashed(task) ? ProvenAt(task) : task.RunningSince + TrialTime);
         if (stableAt > context.Now)
             return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
@@ -110,8 +110,8 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     }
 
     private bool IsDone(ServiceTask task) => task.Status.State == TaskState.Complete
-        ? Restarts.IsLast(_state, task)
-        : task.Status.Serves && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
+        ? Restarts.IsFinal(_state, task)
+        : task.Status.IsServing && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
 
     private bool HasCrashed(ServiceTask task) => task.Status.Restarts > 0
         ? task.Meta.UpdatedAt > since
@@ -123,7 +123,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         if (task.Status.Restarts > 0)
             return task.Meta.UpdatedAt + Monitor;
         var longestRun = _state.TasksOf(service.Id).Values
-            .Where(other => other.Place == task.Place && other.Revision == task.Revision && TaskEnds.HasFailed(other))
+            .Where(other => other.SlotKey == task.SlotKey && other.Revision == task.Revision && TaskEnds.HasFailed(other))
             .Select(other => other.Meta.UpdatedAt - other.RunningSince).Where(run => run < Defaults.StableRun).Max();
         var margin = Monitor > StableTime ? Monitor : StableTime;
         return (task.RunningSince ?? task.Meta.UpdatedAt) + (longestRun ?? TimeSpan.Zero) + margin;

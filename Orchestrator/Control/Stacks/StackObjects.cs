@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>The objects that have a stack's label. Pure.</summary>
 /// <param name="state">the view of the stack's namespace</param>
-internal sealed class StackObjects(StateSnapshot state, string stack)
+public sealed class StackObjects(StateSnapshot state, string stack)
 {
     /// <summary>A deployment compares each spec several times.</summary>
     private static readonly ConditionalWeakTable<ServiceSpec, byte[]> Digests = [];

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>Keeps the secrets and configs that a stack's revisions need, and deletes them together. Pure.</summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
-internal static class StackRetention
+public static class StackRetention
 {
     /// <summary>The versions of one pruned file must fit into a log entry of 8 MiB.</summary>
     private const int MaxPrunedBytes = 7 * 1024 * 1024;

@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Stacks;
 /// if it records changes by other commands, such as <c>service update</c>. Pure; one instance for each decision.
 /// </summary>
 /// <param name="state">the view of the stack's namespace</param>
-internal sealed class StackRevisions(StateSnapshot state, string stack)
+public sealed class StackRevisions(StateSnapshot state, string stack)
 {
     private const int MaxKept = 10;
 
@@ -56,17 +56,17 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
     /// <summary>Ignores removed files, because a deployment prunes them after it is recorded.</summary>
-    public static bool HaveSameObjects(StackRevision recorded, StackRevision present)
+    public static bool HaveSameObjects(StackRevision recorded, StackRevision current)
     {
         var files = recorded.Files.ToDictionary(file => file.Id);
-        return recorded.Services.Length == present.Services.Length
-            && recorded.Services.Zip(present.Services)
+        return recorded.Services.Length == current.Services.Length
+            && recorded.Services.Zip(current.Services)
                 .All(pair => StackObjects.AreSame(pair.First.Spec, pair.Second.Spec))
-            && recorded.ServiceNames.Length == present.ServiceNames.Length
-            && recorded.ServiceNames.Zip(present.ServiceNames).All(pair => Canonical.Same(pair.First, pair.Second))
-            && recorded.BackupPolicies.Length == present.BackupPolicies.Length
-            && recorded.BackupPolicies.Zip(present.BackupPolicies).All(pair => Canonical.Same(pair.First, pair.Second))
-            && present.Files.All(file => files.TryGetValue(file.Id, out var old) && Canonical.Same(old, file));
+            && recorded.ServiceNames.Length == current.ServiceNames.Length
+            && recorded.ServiceNames.Zip(current.ServiceNames).All(pair => Canonical.Same(pair.First, pair.Second))
+            && recorded.BackupPolicies.Length == current.BackupPolicies.Length
+            && recorded.BackupPolicies.Zip(current.BackupPolicies).All(pair => Canonical.Same(pair.First, pair.Second))
+            && current.Files.All(file => files.TryGetValue(file.Id, out var old) && Canonical.Same(old, file));
     }
 
     public bool HasFailed(StackRevision revision) => revision.HasFailed
@@ -75,22 +75,22 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>Fills the revision with the stack's current objects, except those that its deployment prunes.</summary>
     public StackRevision Record(StackRevision revision)
     {
-        var present = Objects.RecordIn(revision, revision.Deployment?.Removals);
-        return state.Level < Formats.Version05 ? present : DeployedImages.Record(present, LastClosed, All);
+        var current = Objects.RecordIn(revision, revision.Deployment?.Removals);
+        return state.Level < Formats.Version05 ? current : DeployedImages.Record(current, LastClosed, All);
     }
 
     /// <summary>The closed revisions, plus a new one if the current state differs from the last of them.</summary>
-    public List<StackRevision> WithPresentState(DateTimeOffset now)
+    public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
         var next = All.Where(rev => !rev.IsOpen).Select(rev => IsBroken(rev) ? AsFailed(rev) : rev).ToList();
         if (!Differs(LastClosed))
             return next;
-        var present = Record(Open ?? new StackRevision
+        var current = Record(Open ?? new StackRevision
         {
             Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(next),
             IsExternal = true,
         });
-        next.Add(Open is { RollbackTo: null } || Untracked.HasFailedUpdate(present) ? AsFailed(present) : present);
+        next.Add(Open is { RollbackTo: null } || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
         return next;
 
         bool IsBroken(StackRevision rev) => HasFailed(rev)
@@ -107,7 +107,7 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     {
         if (Open is not null && Open.RollbackTo == request.RollbackTo)
             return [];
-        var next = WithPresentState(request.Meta.CreatedAt);
+        var next = WithCurrentState(request.Meta.CreatedAt);
         return Store([.. next, request with { Number = NumberAfter(next), IsOpen = true }]);
     }
 
@@ -119,15 +119,15 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         if (request.RollbackTo is not null && Open?.RollbackTo != request.RollbackTo)
             return [];
         var next = All.Where(rev => !rev.IsOpen).ToList();
-        var present = Record(Open ?? request with { Number = NumberAfter(next) });
-        if (!HaveSameObjects(LastClosed ?? new() { Stack = stack }, present))
-            next.Add(Tracked(present));
+        var current = Record(Open ?? request with { Number = NumberAfter(next) });
+        if (!HaveSameObjects(LastClosed ?? new() { Stack = stack }, current))
+            next.Add(Tracked(current));
         else if (next.Count > 0 && IsRetry(next[^1]))
-            next[^1] = Tracked(next[^1] with { HasFailed = false, Services = present.Services });
+            next[^1] = Tracked(next[^1] with { HasFailed = false, Services = current.Services });
         return Store(next);
 
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
-            && last.Services.Zip(present.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
+            && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
         StackRevision Tracked(StackRevision revision) => state.Level < Formats.Version05
             ? revision
@@ -176,9 +176,9 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     private bool Differs(StackRevision? recorded)
     {
         recorded ??= new() { Stack = stack };
-        var present = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
+        var current = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
         var ignored = recorded.Services.Where(IsIgnored).Select(rev => rev.Spec.Name).ToHashSet(StringComparer.Ordinal);
-        return !HaveSameObjects(Without(recorded), Without(present));
+        return !HaveSameObjects(Without(recorded), Without(current));
 
         StackRevision Without(StackRevision revision) =>
             revision with { Services = revision.Services.RemoveAll(rev => ignored.Contains(rev.Spec.Name)) };

@@ -29,8 +29,8 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus.State: UpdateState.Updating } service
             || service.Revision != recorded.Revision)
             return false;
-        var tasks = state.TasksOf(service.Id).Values.Where(new UpToDate(state, service).Is).ToList();
-        return !tasks.Exists(task => task.Status.Serves || task.Status.State == TaskState.Complete)
+        var tasks = state.TasksOf(service.Id).Values.Where(new UpToDate(state, service).Includes).ToList();
+        return !tasks.Exists(task => task.Status.IsServing || task.Status.State == TaskState.Complete)
             && tasks.Exists(task => task.Status.State >= TaskState.Starting && now - task.Meta.CreatedAt > StuckAfter);
     });
 

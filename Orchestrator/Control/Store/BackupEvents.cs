@@ -13,10 +13,10 @@ internal static class BackupEvents
     private static void EmitRun(EventBatch batch, Change change)
     {
         var old = batch.Before.All(StoredKinds.BackupRuns).GetValueOrDefault(change.Key);
-        if (change.Value is not BackupRun run || old?.IsOver == run.IsOver)
+        if (change.Value is not BackupRun run || old?.IsFinished == run.IsFinished)
             return;
         var attributes = Of(run.Namespace, run.Volume).Add("operation", run.IsRestore ? "restore" : "backup");
-        if (!run.IsOver)
+        if (!run.IsFinished)
             Add("start", attributes);
         else if (run.Phase == BackupPhase.Failed)
             Add("fail", attributes.Add("error", EventRules.Truncate(run.Error)));
@@ -43,5 +43,5 @@ internal static class BackupEvents
     }
 
     private static Attributes Of(string ns, string volume) =>
-        StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume).In(ns);
+        StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume).WithNamespace(ns);
 }

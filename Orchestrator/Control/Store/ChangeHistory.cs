@@ -12,7 +12,7 @@ internal sealed class ChangeHistory
     private (ulong Index, ImmutableArray<ChangedKey> Keys)? _lastResult;
 
     /// <summary>States before this index share no data with later ones.</summary>
-    public ulong Beginning { get; private set; }
+    public ulong ResetIndex { get; private set; }
 
     public void Add(ulong index, ImmutableArray<Change> changes)
     {
@@ -33,7 +33,7 @@ internal sealed class ChangeHistory
         Array.Clear(_ring);
         _next = 0;
         _lastResult = null;
-        (_droppedUpTo, Beginning) = (index, index);
+        (_droppedUpTo, ResetIndex) = (index, index);
     }
 
     /// <summary>Distinct keys changed after the index, oldest first; null if some were dropped.</summary>

@@ -30,12 +30,12 @@ public static class Claim
     public static string OnRole(string name) => $"role/{name}/";
 
     /// <summary>The prefix for the services and revisions that share this service's network or volumes.</summary>
-    /// <param name="space">the namespace in its stored form: empty for the default one</param>
-    public static string OnSource(string space, string nameOrId) => $"source/{space}/{nameOrId.ToLowerInvariant()}/";
+    /// <param name="ns">the namespace in its stored form: empty for the default one</param>
+    public static string OnSource(string ns, string nameOrId) => $"source/{ns}/{nameOrId.ToLowerInvariant()}/";
 
     /// <summary>The prefix for the services and revisions that wait for this service.</summary>
     /// <inheritdoc cref="OnSource"/>
-    public static string OnAwaited(string space, string nameOrId) => $"awaited/{space}/{nameOrId.ToLowerInvariant()}/";
+    public static string OnAwaited(string ns, string nameOrId) => $"awaited/{ns}/{nameOrId.ToLowerInvariant()}/";
 
     /// <summary>The prefix for the services with a role probe on this network.</summary>
     public static string OnPrimaries(NetworkId network) => $"primary/{network.Value}/";
@@ -48,7 +48,7 @@ public static class Claim
     {
         SwarmNetwork network => OnNetwork(network.Id),
         TaskFile file => OnFile(file.Id),
-        ClusterNamespace space => OnNamespace(space.Name),
+        ClusterNamespace ns => OnNamespace(ns.Name),
         CustomRole role => OnRole(role.Name),
         _ => null,
     };
@@ -61,8 +61,8 @@ public static class Claim
     private static IEnumerable<string> OfAccess(IStoreObject value)
     {
         var owner = $"{(int)Change.TableOf(value)}/{value.Key}";
-        if (value is INamespaced { Namespace: { Length: > 0 } space })
-            yield return OnNamespace(space) + owner;
+        if (value is INamespaced { Namespace: { Length: > 0 } ns })
+            yield return OnNamespace(ns) + owner;
         foreach (var other in (value as SwarmNetwork)?.SharedWith ?? [])
             yield return OnNamespace(Namespaces.FromStored(other)) + owner;
         foreach (var binding in (value as IRoleHolder)?.RoleBindings ?? [])
@@ -121,14 +121,14 @@ public static class Claim
     }
 
     /// <returns>null for the kinds that need no index</returns>
-    private static string? PrefixOf(string space, ReferenceKind kind, string target) => kind switch
+    private static string? PrefixOf(string ns, ReferenceKind kind, string target) => kind switch
     {
         ReferenceKind.FileVersion => OnFile(new(target)),
-        ReferenceKind.DomainSecret => RouteIndex.OnSecret(space, target),
-        ReferenceKind.DomainConfig => RouteClaims.OnConfig(space, target),
+        ReferenceKind.DomainSecret => RouteIndex.OnSecret(ns, target),
+        ReferenceKind.DomainConfig => RouteClaims.OnConfig(ns, target),
         ReferenceKind.Network => OnNetwork(new(target)),
-        ReferenceKind.SharedService => OnSource(space, target),
-        ReferenceKind.AwaitedService => OnAwaited(space, target),
+        ReferenceKind.SharedService => OnSource(ns, target),
+        ReferenceKind.AwaitedService => OnAwaited(ns, target),
         ReferenceKind.AuthServer => RouteClaims.OnForwardAuth,
         ReferenceKind.PullSecret or ReferenceKind.Image or ReferenceKind.Volume or ReferenceKind.ServiceAccount => null,
     };
@@ -149,7 +149,7 @@ internal sealed class ClaimTable(SortedMap<string> claims)
 {
     private SortedMapBuilder<string>? _claims;
 
-    private SortedMapBuilder<string> Open => _claims ??= claims.ToBuilder();
+    private SortedMapBuilder<string> Builder => _claims ??= claims.ToBuilder();
 
     public SortedMap<string> ToImmutable() => _claims?.ToImmutable() ?? claims;
 
@@ -160,15 +160,15 @@ internal sealed class ClaimTable(SortedMap<string> claims)
     public string? Replace(IStoreObject? old, IStoreObject value)
     {
         // Fast path: tasks change most often, but their claims rarely do.
-        if (value is ServiceTask task && HaveSame(old as ServiceTask, task))
+        if (value is ServiceTask task && HaveSameClaims(old as ServiceTask, task))
             return null;
         if (old is not null)
             Remove(old);
         foreach (var claim in Claim.Of(value))
         {
-            if (Open.TryGetValue(claim, out var other) && other != value.Key)
+            if (Builder.TryGetValue(claim, out var other) && other != value.Key)
                 return claim;
-            Open[claim] = value.Key;
+            Builder[claim] = value.Key;
         }
         return null;
     }
@@ -176,11 +176,11 @@ internal sealed class ClaimTable(SortedMap<string> claims)
     public void Remove(IStoreObject value)
     {
         foreach (var claim in Claim.Of(value))
-            if (Open.GetValueOrDefault(claim) == value.Key)
-                Open.Remove(claim);
+            if (Builder.GetValueOrDefault(claim) == value.Key)
+                Builder.Remove(claim);
     }
 
-    private static bool HaveSame(ServiceTask? old, ServiceTask task) => old is null
+    private static bool HaveSameClaims(ServiceTask? old, ServiceTask task) => old is null
         ? task.Addresses.IsEmpty
         : TaskTable.HoldsNode(old) == TaskTable.HoldsNode(task) && old.Addresses.SequenceEqual(task.Addresses);
 }

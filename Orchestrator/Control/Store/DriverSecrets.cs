@@ -1,9 +1,9 @@
 namespace Orchestrator.Control.Store;
 
 /// <summary>Secrets whose values come from a plugin.</summary>
-internal static class DriverSecrets
+public static class DriverSecrets
 {
-    public static IEnumerable<Secret> Of(StateSnapshot state, TaskTemplate template) => !template.NamesFiles()
+    public static IEnumerable<Secret> Of(StateSnapshot state, TaskTemplate template) => !template.UsesFiles()
         ? []
         : template.AllSecrets().Select(file => state.Secrets.GetValueOrDefault(file.Id.Value)).OfType<Secret>()
             .Where(secret => secret.Driver is not null).DistinctBy(secret => secret.Id);

@@ -12,7 +12,7 @@ internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, Date
     public void Add(Table table, string action, string subject, ImmutableSortedDictionary<string, string> attributes) =>
         (_events ??= []).Add(new ClusterEvent
         {
-            Place = new EventPlace { Index = after.Index, Number = _events.Count },
+            Cursor = new EventCursor { Index = after.Index, Number = _events.Count },
             At = at,
             Type = StoredKinds.Of(table).Name,
             Action = action,

@@ -8,36 +8,36 @@ namespace Orchestrator.Control.Store;
 /// </summary>
 public sealed class EventLog
 {
-    public static readonly TimeSpan Age = TimeSpan.FromHours(24);
+    public static readonly TimeSpan MaxAge = TimeSpan.FromHours(24);
 
     /// <summary>The maximum number of events, about 10 MiB.</summary>
     public const int Limit = 20_000;
 
     public static EventLog Empty { get; } =
-        new(ArraySegment<ClusterEvent>.Empty, EventPlace.Beginning, DateTimeOffset.MinValue);
+        new(ArraySegment<ClusterEvent>.Empty, EventCursor.Start, DateTimeOffset.MinValue);
 
     /// <summary>Successive logs share one array. Each slot is written once, past the end of existing logs.</summary>
     private readonly ArraySegment<ClusterEvent> _events;
 
-    private EventLog(ArraySegment<ClusterEvent> events, EventPlace droppedTo, DateTimeOffset forgottenAt) =>
-        (_events, Forgotten, ForgottenAt) = (events, droppedTo, forgottenAt);
+    private EventLog(ArraySegment<ClusterEvent> events, EventCursor droppedTo, DateTimeOffset droppedAt) =>
+        (_events, LastDropped, LastDroppedAt) = (events, droppedTo, droppedAt);
 
     /// <summary>The cursor of the last dropped event. The log holds all later events.</summary>
-    public EventPlace Forgotten { get; }
+    public EventCursor LastDropped { get; }
 
     /// <summary>The time of the last dropped event.</summary>
-    public DateTimeOffset ForgottenAt { get; }
+    public DateTimeOffset LastDroppedAt { get; }
 
     /// <summary>The time of the newest event, even if it was dropped.</summary>
-    public DateTimeOffset NewestAt => _events.Count == 0 ? ForgottenAt : _events[^1].At;
+    public DateTimeOffset NewestAt => _events.Count == 0 ? LastDroppedAt : _events[^1].At;
 
     /// <summary>An empty log that starts after the index.</summary>
-    public static EventLog Behind(ulong index, DateTimeOffset at) =>
-        new(ArraySegment<ClusterEvent>.Empty, EventPlace.Behind(index), at);
+    public static EventLog After(ulong index, DateTimeOffset at) =>
+        new(ArraySegment<ClusterEvent>.Empty, EventCursor.After(index), at);
 
-    public static EventLog Of(EventImage image) => new(image.Events.ToArray(), image.Forgotten, image.ForgottenAt);
+    public static EventLog Of(EventImage image) => new(image.Events.ToArray(), image.LastDropped, image.LastDroppedAt);
 
-    public EventImage ToImage() => new() { Events = [.. _events], Forgotten = Forgotten, ForgottenAt = ForgottenAt };
+    public EventImage ToImage() => new() { Events = [.. _events], LastDropped = LastDropped, LastDroppedAt = LastDroppedAt };
 
     /// <summary>Appends events, and drops those beyond the age or count limit.</summary>
     public EventLog With(IReadOnlyList<ClusterEvent> appended)
@@ -47,32 +47,32 @@ public sealed class EventLog
         var all = Append(appended);
         var newest = all[^1].At;
         var dropped = Math.Max(0, all.Count - Limit);
-        while (newest - all[dropped].At > Age)
+        while (newest - all[dropped].At > MaxAge)
             dropped++;
         return dropped == 0
-            ? new EventLog(all, Forgotten, ForgottenAt)
-            : new EventLog(all.Slice(dropped), all[dropped - 1].Place, all[dropped - 1].At);
+            ? new EventLog(all, LastDropped, LastDroppedAt)
+            : new EventLog(all.Slice(dropped), all[dropped - 1].Cursor, all[dropped - 1].At);
     }
 
     /// <summary>The events after the cursor. Lazy, because many callers need only the first few.</summary>
-    public IEnumerable<ClusterEvent> Behind(EventPlace place)
+    public IEnumerable<ClusterEvent> After(EventCursor cursor)
     {
-        for (var at = Position(place); at < _events.Count; at++)
+        for (var at = Position(cursor); at < _events.Count; at++)
             yield return _events[at];
     }
 
-    public int CountBehind(EventPlace place) => _events.Count - Position(place);
+    public int CountAfter(EventCursor cursor) => _events.Count - Position(cursor);
 
     /// <summary>The first event after the cursor, or null.</summary>
-    public ClusterEvent? FirstBehind(EventPlace place)
+    public ClusterEvent? FirstAfter(EventCursor cursor)
     {
-        var at = Position(place);
+        var at = Position(cursor);
         return at < _events.Count ? _events[at] : null;
     }
 
     /// <summary>Null if the event was dropped or never existed.</summary>
-    public ClusterEvent? Find(EventPlace place) =>
-        FirstBehind(place.JustBefore) is { } found && found.Place == place ? found : null;
+    public ClusterEvent? Find(EventCursor cursor) =>
+        FirstAfter(cursor.JustBefore) is { } found && found.Cursor == cursor ? found : null;
 
     private ArraySegment<ClusterEvent> Append(IReadOnlyList<ClusterEvent> added)
     {
@@ -91,13 +91,13 @@ public sealed class EventLog
     }
 
     /// <summary>The position of the first event after the cursor.</summary>
-    private int Position(EventPlace place)
+    private int Position(EventCursor cursor)
     {
         var (from, to) = (0, _events.Count);
         while (from < to)
         {
             var middle = from + ((to - from) / 2);
-            if (_events[middle].Place.IsBehind(place))
+            if (_events[middle].Cursor.IsAfter(cursor))
                 to = middle;
             else
                 from = middle + 1;
@@ -110,9 +110,9 @@ public sealed class EventLog
 [MessagePackObject]
 public sealed record EventImage
 {
-    [Key(0)] public EventPlace Forgotten { get; init; } = EventPlace.Beginning;
+    [Key(0)] public EventCursor LastDropped { get; init; } = EventCursor.Start;
 
-    [Key(1)] public DateTimeOffset ForgottenAt { get; init; }
+    [Key(1)] public DateTimeOffset LastDroppedAt { get; init; }
 
     [Key(2)] public ImmutableArray<ClusterEvent> Events { get; init; } = [];
 }

@@ -7,7 +7,7 @@ public static class EventPattern
 
     private static readonly string[] Kinds = [.. StoredKinds.WithEvents.Select(kind => kind.Name)];
 
-    public static bool Fits(string pattern, ClusterEvent clusterEvent)
+    public static bool Matches(string pattern, ClusterEvent clusterEvent)
     {
         var (kind, action) = Split(pattern);
         return (kind == Any || kind == clusterEvent.Type) && (action == Any || action == clusterEvent.Action);

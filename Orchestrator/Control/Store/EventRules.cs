@@ -28,7 +28,7 @@ internal static class EventRules
     public static EventRule Tasks { get; } = new(
         [
             .. Enum.GetValues<TaskState>().Where(state => state is >= TaskState.Running and not TaskState.Remove)
-                .Select(state => state.Word()),
+                .Select(state => state.Name()),
             QueueEvents.Preempt, QueueEvents.Hold,
         ],
         EmitTask);
@@ -46,7 +46,7 @@ internal static class EventRules
             : describeUpdate(old, next);
         var value = next ?? old;
         batch.Add(change.Table, action, change.Key,
-            details.Add("name", value is null ? "" : name(value)).In((value as INamespaced)?.Namespace ?? ""));
+            details.Add("name", value is null ? "" : name(value)).WithNamespace((value as INamespaced)?.Namespace ?? ""));
     });
 
     public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,
@@ -57,10 +57,10 @@ internal static class EventRules
     {
         if (change.Value is ServiceTask { Status.Restarts: > 0 } restarted
             && restarted.Status.Restarts > batch.Before.Task(restarted.Id)?.Status.Restarts)
-            batch.Add(Table.Tasks, TaskState.Failed.Word(), restarted.Key, OfTask(restarted, batch.After));
+            batch.Add(Table.Tasks, TaskState.Failed.Name(), restarted.Key, OfTask(restarted, batch.After));
         if (change.Value is ServiceTask { Status.CurrentState: >= TaskState.Running and var state } task
             && state != batch.Before.Task(task.Id)?.Status.CurrentState)
-            batch.Add(Table.Tasks, state.Word(), task.Key, OfTask(task, batch.After));
+            batch.Add(Table.Tasks, state.Name(), task.Key, OfTask(task, batch.After));
         if (change.Value is ServiceTask changed)
             QueueEvents.EmitTask(batch, changed);
     }
@@ -69,8 +69,8 @@ internal static class EventRules
     {
         var (old, next) = (batch.Before.Volumes.GetValueOrDefault(change.Key), (Volume?)change.Value);
         var volume = (next ?? old)!;
-        var name = volume.PlainName;
-        var attributes = StringMap.Empty.Add("name", name).Add("node", volume.Hostname).In(volume.Namespace);
+        var name = volume.DisplayName;
+        var attributes = StringMap.Empty.Add("name", name).Add("node", volume.Hostname).WithNamespace(volume.Namespace);
         if (old is null || next is null)
             batch.Add(Table.Volumes, old is null ? "create" : "remove", name, attributes);
         else if (old.IsStale != next.IsStale)
@@ -84,7 +84,7 @@ internal static class EventRules
         var attributes = StringMap.Empty
             .Add("name", state.NameOf(task))
             .Add("service", state.SpecOf(task).Name)
-            .In(state.SpecOf(task).Namespace);
+            .WithNamespace(state.SpecOf(task).Namespace);
         if (task.NodeId is { } id)
             attributes = attributes.Add("node", state.Node(id)?.Description.Hostname ?? id.Value);
         if (MemoryPressure.HasEvicted(task))
@@ -97,7 +97,7 @@ internal static class EventRules
     private static Attributes OfService(Service old, Service next) => StringMap.Empty
         .AddChange("image", old.Spec.Template.Container.Image, next.Spec.Template.Container.Image)
         .AddChange("replicas", Text(old.Spec.Mode.Replicas), Text(next.Spec.Mode.Replicas))
-        .AddChange("updatestate", old.UpdateStatus?.State.Word() ?? "", next.UpdateStatus?.State.Word() ?? "")
+        .AddChange("updatestate", old.UpdateStatus?.State.Name() ?? "", next.UpdateStatus?.State.Name() ?? "")
         .AddRange(CanaryMessage(old, next));
 
     /// <summary>Only with canary analysis, which managers before 0.3 reject. Their events have no message.</summary>
@@ -108,9 +108,9 @@ internal static class EventRules
             : StringMap.Empty;
 
     private static Attributes OfNode(Node old, Node next) => StringMap.Empty
-        .AddChange("availability", old.Spec.Availability.Word(), next.Spec.Availability.Word())
-        .AddChange("role", old.Spec.Role.Word(), next.Spec.Role.Word())
-        .AddChange("state", old.Status.State.Word(), next.Status.State.Word())
+        .AddChange("availability", old.Spec.Availability.Name(), next.Spec.Availability.Name())
+        .AddChange("role", old.Spec.Role.Name(), next.Spec.Role.Name())
+        .AddChange("state", old.Status.State.Name(), next.Status.State.Name())
         .AddChange("memorypressure", HasPressure(old), HasPressure(next));
 
     private static string HasPressure(Node node) => MemoryPressure.Of(node) is null ? "false" : "true";
@@ -124,8 +124,8 @@ internal static class EventRules
         return next.Length > 0 ? attributes.Add($"{name}.new", next) : attributes;
     }
 
-    public static Attributes In(this Attributes attributes, string space) =>
-        space.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, space);
+    public static Attributes WithNamespace(this Attributes attributes, string ns) =>
+        ns.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, ns);
 
     public static string Truncate(string text) => text.Length > MaxErrorLength ? text[..MaxErrorLength] + "…" : text;
 

@@ -6,7 +6,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>Indexes services by feature, so that a controller need not scan all services after each change.</summary>
-internal static class FeatureIndex
+public static class FeatureIndex
 {
     /// <summary>The prefix of this index's entries ("claims"). Each ends in its owner's key: none conflict.</summary>
     public const string Prefix = "feature/";

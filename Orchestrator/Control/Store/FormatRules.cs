@@ -24,7 +24,7 @@ public static class FormatRules
         level < Formats.Version05 ? status.WithMessage(status.Message) : status;
 
     /// <inheritdoc cref="ToStore(UpdateStatus, int)"/>
-    internal static Node ToStore(Node node, int level) =>
+    public static Node ToStore(Node node, int level) =>
         level < Formats.Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
 
     // Each rule below tests the newest format first.
@@ -46,7 +46,7 @@ public static class FormatRules
     {
         { Status.StoredConditions: not null } or { CloneAddress.Length: > 0 } => Formats.Version05,
         { Description.Networking.FailingRoutes.IsEmpty: false } => Formats.Version05,
-        { Description.Networking.SilentPeers.IsEmpty: false } => Formats.Version05,
+        { Description.Networking.UnreachablePeers.IsEmpty: false } => Formats.Version05,
         { Description.Volumes: { } all } when all.Volumes.Any(
             vol => vol.Identity is { Successor: not null } or { Fork: not null }) => Formats.Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => Formats.DataSafety,
@@ -63,7 +63,7 @@ public static class FormatRules
     internal static int OfNetwork(SwarmNetwork network) =>
         !network.SharedWith.IsEmpty ? Formats.Teams : network.ExtraSubnets.IsEmpty ? Formats.Networks : Formats.Volumes;
 
-    internal static int OfNamespace(ClusterNamespace space) => space.Queue is null ? Formats.Teams : Formats.Usage;
+    internal static int OfNamespace(ClusterNamespace ns) => ns.Queue is null ? Formats.Teams : Formats.Usage;
 
     internal static int OfVolume(Volume volume) => volume switch
     {
@@ -127,7 +127,7 @@ public static class FormatRules
     {
         { DeferredStop: not null } => Formats.Version05,
         { FormerNodes.IsEmpty: false } => Formats.DataSafety,
-        { MadeBy.Length: > 0 } => Formats.Hooks,
+        { Author.Length: > 0 } => Formats.Hooks,
         _ => Formats.Lowest,
     });
 
@@ -139,7 +139,7 @@ public static class FormatRules
 
     internal static int OfTask(ServiceTask task) => task switch
     {
-        { Status: { StoredDetails: not null } or { StoredTrial: not TrialHolder.None } } => Formats.Version05,
+        { Status: { StoredDetails: not null } or { StoredTrial: not TrialKind.None } } => Formats.Version05,
         { Status: { HasUnappliedUploads: true } or { AwaitsLongRequest: true } } => Formats.Version05,
         { Eviction.StoredCause: not StopCause.Unknown } or { Status.OutOfMemoryAt: not null } => Formats.Version05,
         { Status.Suspension.WasKilled: true } => Formats.Version05,
@@ -150,8 +150,8 @@ public static class FormatRules
         { Nomination: not null } => Formats.Usage,
         { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Formats.Pods,
         { Status.Detected: not null } => Formats.Gateway,
-        { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Formats.Lifecycle,
-        { Eviction.Drains: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Formats.Lifecycle,
+        { RunningSince: not null } or { PinnedNode: not null } or { Run: not 0 } => Formats.Lifecycle,
+        { Eviction.IsDrain: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Formats.Lifecycle,
         { Status.Notice.Length: > 0 } => Formats.Images,
         { Addresses.IsEmpty: false } => Formats.Networks,
         _ => Formats.Lowest,
@@ -165,7 +165,7 @@ public static class FormatRules
         { Namespace.Length: > 0 } => Formats.Teams,
         { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Formats.Teams,
         { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Formats.Volumes,
-        { Template.Container.NamesFiles: true } => Formats.Secrets,
+        { Template.Container.UsesFiles: true } => Formats.Secrets,
         { Template.Networks.IsEmpty: false } => Formats.Networks,
         _ => Formats.Lowest,
     };

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Store;
 
 /// <summary>Finds published ports that collide with the gateway's. Claims are entries in the store's index.</summary>
-internal static class GatewayPorts
+public static class GatewayPorts
 {
     private const string Publishers = "tcp-publisher/";
     private const string Ranges = $"{Publishers}range/";
@@ -43,13 +43,13 @@ internal static class GatewayPorts
     private static IEnumerable<PortConfig> PortsOf(IStoreObject value) => value switch
     {
         Service { Spec.Endpoint.Ports: { IsEmpty: false } ports } service =>
-            ports.Concat(service.IngressPorts.Where(port => WasChosen(port, ports))),
+            ports.Concat(service.IngressPorts.Where(port => IsDynamic(port, ports))),
         StandaloneContainer { IsActive: true } container => container.Ports,
         _ => [],
     };
 
     /// <summary>A dynamically assigned port. Excludes 80 and 443, which version 0.3 checks only in specs.</summary>
-    private static bool WasChosen(PortConfig port, ImmutableArray<PortConfig> specified) =>
+    private static bool IsDynamic(PortConfig port, ImmutableArray<PortConfig> specified) =>
         !GatewayPlacement.Default.Uses(port.Protocol, port.Published)
         && specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);
 

@@ -11,7 +11,7 @@ public readonly record struct HostPort(PortProtocol Protocol, uint Number, strin
         select Of(port);
 
     /// <summary>The dynamic ports that the task's node has reported. Other tasks cannot use them.</summary>
-    public static IEnumerable<HostPort> PickedFor(ServiceTask task, ServiceSpec spec) =>
+    public static IEnumerable<HostPort> DynamicOf(ServiceTask task, ServiceSpec spec) =>
         task.Status.Ports.IsEmpty || spec.Endpoint is not { } endpoint
             ? []
             : from port in task.Status.Ports

@@ -40,7 +40,7 @@ public sealed record NodeUsage
         var next = With(spec, task.Grant, sign);
         if (task.Status.Ports.IsEmpty)
             return next;
-        foreach (var port in HostPort.PickedFor(task, spec))
+        foreach (var port in HostPort.DynamicOf(task, spec))
             next = next with { Ports = Count(next.Ports, port, sign) };
         return next;
     }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Store;
 
-internal static class PluginIndex
+public static class PluginIndex
 {
     /// <summary>The enabled plugins of an extension point, by name.</summary>
     public static ImmutableArray<PluginRecord> PluginsFor(this StateSnapshot state, ExtensionPoints point) =>

@@ -3,7 +3,7 @@ using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string
 namespace Orchestrator.Control.Store;
 
 /// <summary>The events of problems. Every version must derive the same events from a log entry.</summary>
-internal static class ProblemEvents
+public static class ProblemEvents
 {
     public const string Type = "problem";
     public const string Open = "open";
@@ -11,7 +11,7 @@ internal static class ProblemEvents
     public const string Cause = "cause";
     public const string Fix = "fix";
 
-    public static EventRule Rule { get; } = new([Open, Resolve], Emit);
+    internal static EventRule Rule { get; } = new([Open, Resolve], Emit);
 
     public static Attributes OfResolved(Attributes opened) => opened.Remove(Cause).Remove(Fix);
 

@@ -19,8 +19,8 @@ internal static class QueueEvents
 
     public static void EmitTask(EventBatch batch, ServiceTask task)
     {
-        if (task.Eviction is { For: not null } eviction && batch.After.Level >= Formats.Usage
-            && batch.Before.Task(task.Id)?.Eviction?.For is null)
+        if (task.Eviction is { Preemptor: not null } eviction && batch.After.Level >= Formats.Usage
+            && batch.Before.Task(task.Id)?.Eviction?.Preemptor is null)
             batch.Add(Table.Tasks, Preempt, task.Key, Of(batch, task, task.NodeId).Add("reason", eviction.Reason));
         if (task.Nomination is { IsHold: true } hold && batch.Before.Task(task.Id)?.Nomination != hold)
             batch.Add(Table.Tasks, Hold, task.Key, Of(batch, task, hold.Node));
@@ -43,5 +43,5 @@ internal static class QueueEvents
             : attributes;
     }
 
-    private static Attributes Named(string name, string ns) => StringMap.Empty.Add("name", name).In(ns);
+    private static Attributes Named(string name, string ns) => StringMap.Empty.Add("name", name).WithNamespace(ns);
 }

@@ -13,7 +13,7 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
     private Dictionary<(string Namespace, string Resource), ReservedAmount>? _changes;
 
     public static bool IsLeaving(ServiceTask task) =>
-        task.Desired > TaskState.Complete || task.Eviction is { Gentle: false };
+        task.Desired > TaskState.Complete || task.Eviction is { IsGraceful: false };
 
     /// <param name="old">null for a new task</param>
     /// <param name="task">null for a removed task</param>
@@ -33,9 +33,9 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
         if (_changes is null)
             return stored;
         var next = stored.ToBuilder();
-        foreach (var ((space, resource), change) in _changes)
+        foreach (var ((ns, resource), change) in _changes)
         {
-            var key = $"{space}/{resource}";
+            var key = $"{ns}/{resource}";
             var (held, leaving) = stored.GetValueOrDefault(key);
             if (held + change.Held == 0)
                 next.Remove(key);
@@ -58,11 +58,11 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
             Add(spec.Namespace, ResourceNames.OfGeneric(generic.Kind), sign * generic.Count, isLeaving);
     }
 
-    private void Add(string space, string resource, long amount, bool isLeaving)
+    private void Add(string ns, string resource, long amount, bool isLeaving)
     {
         if (amount == 0)
             return;
-        ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_changes ??= [], (space, resource), out _);
+        ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_changes ??= [], (ns, resource), out _);
         sum = new(sum.Held + amount, sum.Leaving + (isLeaving ? amount : 0));
     }
 }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Store;
 
 /// <summary>Entries in the store's index ("claims") for services whose routes depend on other objects.</summary>
-internal static class RouteClaims
+public static class RouteClaims
 {
     public const string OnForwardAuth = "route-auth/";
 
@@ -17,12 +17,12 @@ internal static class RouteClaims
     {
         if (service.FormerRoutes is not null)
             yield return OnFormerRoutes + service.Key;
-        if (service.FormerRoutes is not null || (service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true }
+        if (service.FormerRoutes is not null || (service.UpdateStatus is { IsInProgress: true } or { IsPaused: true }
             && GatewayOptions.Domains.IsSet(service.Spec)))
             yield return OnEarlierRules + service.Key;
     }
 
-    public static string OnConfig(string space, string name) => $"route-config/{space}/{name.ToLowerInvariant()}/";
+    public static string OnConfig(string ns, string name) => $"route-config/{ns}/{name.ToLowerInvariant()}/";
 
     public static IEnumerable<Service> Owners(StateSnapshot state, string prefix) =>
         state.Claims.StartingWith(prefix).Select(claim => state.Unscoped.Services[claim.Value]);

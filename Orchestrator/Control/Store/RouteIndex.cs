@@ -33,7 +33,7 @@ internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, ISt
 /// 0.3 stored these labels without checking them, and such a state must still load.
 /// </remarks>
 /// <param name="find">looks an object up in the whole state</param>
-internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
+public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
 {
     private const string Routes = "route/";
 
@@ -80,7 +80,7 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
             .Where(publisher => GatewayPorts.CollisionOf(publisher, gateway) > 0);
 
     /// <param name="service">as it is to be stored; its stored version is ignored</param>
-    public RouteConflict? ConflictOf(Service service, GatewayPlacement gateway)
+    internal RouteConflict? ConflictOf(Service service, GatewayPlacement gateway)
     {
         if (GatewayPorts.CollisionOf(service, gateway) > 0 && Owners(Routes, service).FirstOrDefault() is { } served)
             return new(RouteConflictKind.PortOfGateway, "", served);

@@ -2,11 +2,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-internal static class ServiceAccountIndex
+public static class ServiceAccountIndex
 {
-    /// <param name="space">the namespace in its stored form: empty for the default one</param>
-    public static IEnumerable<ServiceAccount> AccountsIn(this StateSnapshot state, string space) =>
-        state.All(StoredKinds.ServiceAccounts).Values.Where(account => account.Namespace == space);
+    /// <param name="ns">the namespace in its stored form: empty for the default one</param>
+    public static IEnumerable<ServiceAccount> AccountsIn(this StateSnapshot state, string ns) =>
+        state.All(StoredKinds.ServiceAccounts).Values.Where(account => account.Namespace == ns);
 
     /// <returns>null if the spec names no account, or one that does not exist</returns>
     public static ServiceAccount? AccountOf(this StateSnapshot state, ServiceSpec spec) =>

@@ -5,11 +5,11 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 namespace Orchestrator.Control.Store;
 
 /// <summary>The revisions and tasks of one service. They may outlive the service.</summary>
-internal sealed record ServiceContent
+public sealed record ServiceContent
 {
     public static ServiceContent None { get; } = new();
 
-    public RevisionList Revisions { get; init; } = RevisionList.Empty;
+    internal RevisionList Revisions { get; init; } = RevisionList.Empty;
 
     /// <summary>All tasks in any state, by ID.</summary>
     public TaskMap Tasks { get; init; } = TaskMap.Empty;
@@ -85,27 +85,27 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
 
 /// <summary>Builds the contents of all services, with one builder per changed service.</summary>
 /// <param name="changes">an upper bound on the number of changes</param>
-internal sealed class ServiceContents(SortedMap<ServiceContent> contents, int changes)
+public sealed class ServiceContents(SortedMap<ServiceContent> contents, int changes)
 {
     private readonly SortedMapBuilder<ServiceContent> _contents = contents.ToBuilder();
-    private readonly Dictionary<string, ServiceContentBuilder> _open = new(changes, StringComparer.Ordinal);
+    private readonly Dictionary<string, ServiceContentBuilder> _builders = new(changes, StringComparer.Ordinal);
 
-    public ServiceContentBuilder this[ServiceId service]
+    internal ServiceContentBuilder this[ServiceId service]
     {
         get
         {
-            ref var open = ref CollectionsMarshal.GetValueRefOrAddDefault(_open, service.Value, out _);
-            return open ??= new(_contents.GetValueOrDefault(service.Value, ServiceContent.None));
+            ref var builder = ref CollectionsMarshal.GetValueRefOrAddDefault(_builders, service.Value, out _);
+            return builder ??= new(_contents.GetValueOrDefault(service.Value, ServiceContent.None));
         }
     }
 
     public SortedMap<ServiceContent> ToImmutable()
     {
-        foreach (var (service, open) in _open)
-            if (open.IsEmpty)
+        foreach (var (service, builder) in _builders)
+            if (builder.IsEmpty)
                 _contents.Remove(service);
             else
-                _contents[service] = open.ToImmutable();
+                _contents[service] = builder.ToImmutable();
         return _contents.ToImmutable();
     }
 }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Store;
 
 /// <summary>The ways in which a spec refers to another object. Each member describes the form of its targets.</summary>
-internal enum ReferenceKind
+public enum ReferenceKind
 {
     /// <summary>The id of a version of a secret or config, which a container gets as a file or a variable.</summary>
     FileVersion,
@@ -40,7 +40,7 @@ internal enum ReferenceKind
 }
 
 /// <summary>Lists a spec's references, for the store's indexes, in-use checks, removal order and warnings.</summary>
-internal static class SpecReferences
+public static class SpecReferences
 {
     public static ImmutableArray<ReferenceKind> Kinds { get; } = [.. Enum.GetValues<ReferenceKind>()];
 

@@ -59,7 +59,7 @@ public sealed class StateSnapshot
 
     public SortedMap<Config> Configs => Visible((SortedMap<Config>)Tables[(int)Table.Configs]);
 
-    public SortedMap<PageToken> PageTokens => (SortedMap<PageToken>)Tables[(int)Table.PageTokens];
+    public SortedMap<WebUiToken> WebUiTokens => (SortedMap<WebUiToken>)Tables[(int)Table.PageTokens];
 
     /// <summary>Event webhooks.</summary>
     public SortedMap<Hook> Hooks => (SortedMap<Hook>)Tables[(int)Table.Hooks];
@@ -90,7 +90,7 @@ public sealed class StateSnapshot
 
     internal SortedMap<TaskMap> ByNode { get; init; } = SortedMap<TaskMap>.Empty;
 
-    internal SortedMap<SortedMap<Volume>> VolumesByNode { get; init; } = SortedMap<SortedMap<Volume>>.Empty;
+    public SortedMap<SortedMap<Volume>> VolumesByNode { get; init; } = SortedMap<SortedMap<Volume>>.Empty;
 
     /// <summary>By <see cref="UnplacedKey"/>.</summary>
     internal TaskMap Unplaced { get; init; } = TaskMap.Empty;
@@ -109,7 +109,7 @@ public sealed class StateSnapshot
     /// <summary>Null until remote access or an image policy is first set up.</summary>
     public AccessSettings? Access => All(StoredKinds.Access).GetValueOrDefault(AccessSettings.OnlyKey);
 
-    public SilenceLimits SilenceLimits => SilenceLimits.Of(Cluster?.Spec, Nodes.Count);
+    public HeartbeatTimeouts HeartbeatTimeouts => HeartbeatTimeouts.Of(Cluster?.Spec, Nodes.Count);
 
     /// <summary>A namespace's row outlives all its objects, so without one the default view needs no filter.</summary>
     private bool HasOtherNamespaces()
@@ -213,7 +213,7 @@ public sealed class StateSnapshot
         RevisionsOf(service).LastOrDefault()?.Spec.Template.Container.StopGracePeriod;
 
     /// <summary><c>web.1</c>, or <c>web.NODEID</c> where the node is the slot</summary>
-    public string NameOf(ServiceTask task) => $"{SpecOf(task).Name}.{task.OnlyNode?.Value ?? $"{task.Slot}"}";
+    public string NameOf(ServiceTask task) => $"{SpecOf(task).Name}.{task.PinnedNode?.Value ?? $"{task.Slot}"}";
 
     /// <summary>The service's tasks in any state, by ID.</summary>
     public TaskMap TasksOf(ServiceId service) => ContentOf(service).Tasks;
@@ -246,11 +246,11 @@ public sealed class StateSnapshot
     public bool IsUnplaced(ServiceTask task) => Unplaced.ContainsKey(UnplacedKey(task));
 
     /// <summary>The objects of a kind, by key.</summary>
-    internal SortedMap<T> All<T>(StoredKind<T> kind) where T : class, IStoreObject =>
+    public SortedMap<T> All<T>(StoredKind<T> kind) where T : class, IStoreObject =>
         Visible((SortedMap<T>)Tables[(int)kind.Table]);
 
     /// <summary>Finds an object by its <see cref="IStoreObject.UniqueName"/> within the view, ignoring case.</summary>
-    internal T? Named<T>(StoredKind<T> kind, string name) where T : class, IStoreObject
+    public T? Named<T>(StoredKind<T> kind, string name) where T : class, IStoreObject
     {
         var unique = Scope is not null && typeof(T).IsAssignableTo(typeof(INamespaced))
             ? Namespaces.Qualify(Scope, name)

@@ -51,7 +51,7 @@ public sealed class StateStore : IStateMachine
         After(state.Unscoped, state.Index + 1, transaction, out refusal);
 
     /// <summary>Only for a scratch store, which has no log and no watchers.</summary>
-    internal void Reset(StateSnapshot state) => _current = state;
+    public void Reset(StateSnapshot state) => _current = state;
 
     internal Applied Apply(ulong index, Transaction transaction)
     {
@@ -86,7 +86,7 @@ public sealed class StateStore : IStateMachine
         var state = builder.Build(index);
         state.Events = image.Events is { } events
             ? EventLog.Of(events)
-            : EventLog.Behind(index, image.Objects.Max(static item => (DateTimeOffset?)item.Meta.UpdatedAt) ?? default);
+            : EventLog.After(index, image.Objects.Max(static item => (DateTimeOffset?)item.Meta.UpdatedAt) ?? default);
         return () => Publish(state, () => _history.Reset(index));
     }
 
@@ -106,7 +106,7 @@ public sealed class StateStore : IStateMachine
             {
                 signal = _changed.Task;
                 change = ChangeSince(after);
-                if (_history.Beginning > after)
+                if (_history.ResetIndex > after)
                     last = null;
             }
             if (change is null)
@@ -124,7 +124,7 @@ public sealed class StateStore : IStateMachine
     }
 
     /// <summary>One step of <see cref="WatchAsync"/>; null while there is nothing new.</summary>
-    internal StateChange? ChangeSince(ulong after)
+    public StateChange? ChangeSince(ulong after)
     {
         lock (_lock)
             return _current.Index > after ? new StateChange(_current, _history.Since(after)) : null;

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>Describes one kind of stored object. <see cref="StoredKinds"/> lists all descriptors.</summary>
-internal abstract class StoredKind(Table table, string name, int format)
+public abstract class StoredKind(Table table, string name, int format)
 {
     public Table Table => table;
 
@@ -14,7 +14,7 @@ internal abstract class StoredKind(Table table, string name, int format)
     public int Format => format;
 
     /// <summary>Null if the kind has no events.</summary>
-    public EventRule? Events { get; init; }
+    internal EventRule? Events { get; init; }
 
     public abstract Type RecordType { get; }
 
@@ -35,7 +35,7 @@ internal abstract class StoredKind(Table table, string name, int format)
     public abstract ITableBuilder ToBuilder(StateSnapshot state);
 }
 
-internal sealed class StoredKind<T>(Table table, string name, int format) : StoredKind(table, name, format)
+public sealed class StoredKind<T>(Table table, string name, int format) : StoredKind(table, name, format)
     where T : class, IStoreObject
 {
     /// <summary>For records that gained fields later: the format required by the fields that an object uses.</summary>

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Store;
 /// <summary>
 /// The schema of the store. Apply, snapshots, backups, diffs, events and format checks use these descriptors.
 /// </summary>
-internal static class StoredKinds
+public static class StoredKinds
 {
     /// <summary>
     /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
@@ -70,7 +70,7 @@ internal static class StoredKinds
     public static readonly StoredKind<AttachedContainer> Containers =
         new(Table.Containers, "container", Formats.Networks) { FieldFormat = FormatRules.OfContainer };
 
-    public static readonly StoredKind<PageToken> PageTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
+    public static readonly StoredKind<WebUiToken> WebUiTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
 
     public static readonly StoredKind<PlacementRecord> Placements =
         new(Table.Placements, "placement", Formats.Volumes) { FieldFormat = FormatRules.OfPlacement };
@@ -164,7 +164,7 @@ internal static class StoredKinds
     public static readonly ImmutableArray<StoredKind> All =
     [
         Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
-        Containers, PageTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
+        Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,
         Problems,

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>One table of the next snapshot, independent of its record type.</summary>
-internal interface ITableBuilder
+public interface ITableBuilder
 {
     IStoreObject? Find(string key);
 

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>Builds the task table of the next snapshot, and its indexes.</summary>
-internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
+public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
     private readonly SortedMapBuilder<ServiceTask> _unplaced = state.Unplaced.ToBuilder();
@@ -40,7 +40,7 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     public ServiceTask? Find(string key) => _all.GetValueOrDefault(key);
 
     /// <param name="old">the stored task; null if it is new</param>
-    public void Put(ServiceTask? old, ServiceTask task, ServiceContentBuilder content)
+    internal void Put(ServiceTask? old, ServiceTask task, ServiceContentBuilder content)
     {
         if (old?.NodeId is { } oldNode && oldNode != task.NodeId)
             _byNode.Open(oldNode.Value).Remove(old.Key);

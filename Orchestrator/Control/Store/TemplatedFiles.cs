@@ -9,7 +9,7 @@ public static class TemplatedFiles
     public static bool HasPodFields(TaskFile? file) =>
         file is { IsTemplate: true } && TemplateExpander.HasPodFields(Encoding.UTF8.GetString(file.Data.Span));
 
-    public static bool UsesPodFields(StateSnapshot state, TaskTemplate template) => template.NamesFiles()
+    public static bool UsesPodFields(StateSnapshot state, TaskTemplate template) => template.UsesFiles()
         && template.AllSecrets().Select(TaskFile? (use) => state.Secrets.GetValueOrDefault(use.Id.Value))
             .Concat(template.AllConfigs().Select(use => state.Configs.GetValueOrDefault(use.Id.Value)))
             .Any(HasPodFields);

@@ -21,10 +21,10 @@ internal static class VolumeMoveEvents
         };
         if (action is null)
             return;
-        var attributes = StringMap.Empty.Add("from", move.SourceName).Add("to", move.TargetName).In(move.Namespace);
+        var attributes = StringMap.Empty.Add("from", move.SourceName).Add("to", move.TargetName).WithNamespace(move.Namespace);
         if (move.Message.Length > 0)
             attributes = attributes.Add("message", move.Message);
-        foreach (var name in move.Volumes.Select(EngineNames.Plain))
+        foreach (var name in move.Volumes.Select(EngineNames.DisplayName))
             batch.Add(Table.VolumeMoves, action, name, attributes.Add("name", name));
     }
 }

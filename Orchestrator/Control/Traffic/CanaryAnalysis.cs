@@ -17,7 +17,7 @@ internal enum CanaryStep
 internal sealed record CanaryVerdict(CanaryStep Step, string Reason);
 
 /// <summary>Promotes or rolls back a canary by its error rate against the old revision's. Pure.</summary>
-internal static class CanaryAnalysis
+public static class CanaryAnalysis
 {
     /// <summary>Fewer failures are not significant, regardless of the error rate.</summary>
     private const int MinFailures = 5;
@@ -46,7 +46,7 @@ internal static class CanaryAnalysis
     public static ImmutableArray<Change> Decide(
         StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
     {
-        var (step, reason) = Judge(state, service, evidence, now);
+        var (step, reason) = Evaluate(state, service, evidence, now);
         var (status, text) = (service.UpdateStatus!, $"{reason} ({Numbers(evidence)})");
         switch (step)
         {
@@ -54,8 +54,8 @@ internal static class CanaryAnalysis
                 return SetStatus(Revisions.Promoted(status)
                     .WithMessage(ReleasedTexts.CanaryPromoted + text, UpdateReason.CanaryPromoted));
             case CanaryStep.RollBack when
-                Revisions.Back(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } back:
-                return back;
+                Revisions.RollBack(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } rollback:
+                return rollback;
             case CanaryStep.RollBack or CanaryStep.Pause:
                 var paused = status.WithMessage($"canary not promoted: {text}; to continue: swarmnet service promote "
                     + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}");
@@ -77,7 +77,7 @@ internal static class CanaryAnalysis
         ];
     }
 
-    public static CanaryVerdict Judge(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
+    internal static CanaryVerdict Evaluate(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
     {
         var (spec, canary) = (service.Spec, evidence.Total.Canary);
         var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));
@@ -140,8 +140,8 @@ internal static class CanaryAnalysis
         var (tasks, upToDate) = (TasksOf(state, service), new UpToDate(state, service));
         var canaries = tasks.FindAll(task => task.Revision == service.TemplateRevision);
         var isComplete = canaries.Count >= service.UpdateStatus!.Canary
-            || tasks.GroupBy(task => task.Place).All(slot => slot.Any(upToDate.Is));
-        return isComplete && canaries.TrueForAll(task => task.Status.Serves)
+            || tasks.GroupBy(task => task.SlotKey).All(slot => slot.Any(upToDate.Includes));
+        return isComplete && canaries.TrueForAll(task => task.Status.IsServing)
             ? canaries.Max(task => task.RunningSince)
             : null;
     }

@@ -13,19 +13,19 @@ internal readonly record struct CanarySample(AttemptTally Canary, AttemptTally O
 
 /// <summary>What the leader has observed of one update's canary stage. A new leader starts again. Pure.</summary>
 /// <param name="Since">the start of the observation</param>
-internal sealed record CanaryEvidence(DateTimeOffset Since)
+public sealed record CanaryEvidence(DateTimeOffset Since)
 {
     /// <summary>A task without a readiness probe refuses connections until it listens.</summary>
     public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(5);
 
     /// <summary>All attempts while a canary task was ready and none was warming up.</summary>
-    public CanarySample Total { get; init; }
+    internal CanarySample Total { get; init; }
 
     /// <summary>
     /// The part of the total since the canary's last success. A canary that breaks late is ejected, and its few trial
     /// requests would disappear in the total.
     /// </summary>
-    public CanarySample SinceSuccess { get; init; }
+    internal CanarySample SinceSuccess { get; init; }
 
     /// <summary>The canary tasks that failed and were restarted.</summary>
     public ImmutableHashSet<TaskId> Crashed { get; init; } = [];
@@ -50,7 +50,7 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
         var oldRevision = BaselineRevision(service, tasks);
         // Counting starts when every canary has warmed up, and is postponed while none serves.
         var countsFrom = canaries.Select(task => task.RunningSince + WarmUp).Append(CountsFrom)
-            .Append(canaries.Exists(task => task.Status.Serves) ? null : at).Max()!.Value;
+            .Append(canaries.Exists(task => task.Status.IsServing) ? null : at).Max()!.Value;
         var (canary, old, totals) = (default(AttemptTally), default(AttemptTally), Totals.ToBuilder());
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
@@ -87,7 +87,7 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
     private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
         task.Restart is { Failures: > 0 } restart
         && (state.Task(restart.Replaces) is { } former
-            ? former.Status.State == TaskState.Failed && TaskEnds.Counts(former)
+            ? former.Status.State == TaskState.Failed && TaskEnds.CountsAsFailure(former)
             : task.RunningSince is null);
 
     private sealed record NodeTotals(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)

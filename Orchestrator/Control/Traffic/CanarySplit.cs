@@ -30,7 +30,7 @@ internal static class CanarySplit
     private static int PercentOfTasks(StateSnapshot state, Service service)
     {
         var ready = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && task.Status.Serves).ToList();
+            .Where(task => task.Desired <= TaskState.Complete && task.Status.IsServing).ToList();
         var canaries = ready.Count(task => task.Revision == service.TemplateRevision);
         return Math.Max(1, 100 * canaries / Math.Max(1, ready.Count));
     }

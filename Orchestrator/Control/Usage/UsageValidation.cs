@@ -20,26 +20,26 @@ public static class UsageValidation
         return new UsageReport
         {
             Host = IsPlausible(report.Host) ? report.Host : null,
-            Tasks = OwnTasks(report.Tasks, node, state),
+            Tasks = AssignedTasks(report.Tasks, node, state),
             Requests = requests.RemoveAll(row => state.Service(row.ServiceId) is null),
             LacksRequests = report.LacksRequests || requests.Length < report.Requests.Length,
             MemoryShortage = Math.Clamp(report.MemoryShortage, 0, (long)MaxBytes),
         };
     }
 
-    private static ImmutableArray<TaskSample> OwnTasks(
+    private static ImmutableArray<TaskSample> AssignedTasks(
         ImmutableArray<TaskSample> samples, NodeId node, StateSnapshot state)
     {
         var assigned = state.TasksOn(node);
-        var own = ImmutableArray.CreateBuilder<TaskSample>(Math.Min(samples.Length, assigned.Count));
-        var seen = new HashSet<string>(own.Capacity, StringComparer.Ordinal);
+        var valid = ImmutableArray.CreateBuilder<TaskSample>(Math.Min(samples.Length, assigned.Count));
+        var seen = new HashSet<string>(valid.Capacity, StringComparer.Ordinal);
         foreach (var sample in samples.AsSpan(0, Math.Min(samples.Length, UsageReport.MaxRows)))
             if (IsPlausible(sample.Rates) && sample.Window >= TimeSpan.Zero && sample.Window <= TimeSpan.FromDays(1)
                 && assigned.TryGetValue(sample.TaskId.Value, out var task) && !task.Status.State.IsTerminal()
                 && seen.Add(sample.TaskId.Value))
                 // The stored ids are trusted, and sharing them saves two strings for each sample.
-                own.Add(sample with { TaskId = task.Id, ServiceId = task.ServiceId });
-        return own.DrainToImmutable();
+                valid.Add(sample with { TaskId = task.Id, ServiceId = task.ServiceId });
+        return valid.DrainToImmutable();
     }
 
     /// <summary>NaN matches no range.</summary>

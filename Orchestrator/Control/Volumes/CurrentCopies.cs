@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Volumes;
 /// Resolves a volume name to its current copy for standalone containers. A copy is the volume on one node. A bound
 /// copy is the only one for its name; a stale copy has been replaced. Pure.
 /// </summary>
-internal static class CurrentCopies
+public static class CurrentCopies
 {
     /// <summary>The bound copy, or else the per-node copies; empty if the cluster does not track the name.</summary>
     public static Volume[] Of(StateSnapshot state, string name)
@@ -58,7 +58,7 @@ internal static class CurrentCopies
     private static string RefusalFor(StateSnapshot state, Volume copy)
     {
         if (copy.Hold is { StopsTasks: true } or { IsLoading: true })
-            return $"{VolumeHolds.TextOf(copy)}: try again when that has finished";
+            return $"{VolumeHolds.ReasonOf(copy)}: try again when that has finished";
         var inventory = state.Node(copy.NodeId)?.Description.Volumes;
         var (reference, found) = (VolumeReference.To(copy), inventory?.Find(copy.EngineName));
         if (reference.IsSuperseded(found))

@@ -13,13 +13,13 @@ namespace Orchestrator.Control.Volumes;
 /// load, <see cref="Complete"/> ends the isolation; after a failure, <see cref="Undo"/> returns to the earlier copy.
 /// Generations order the copies of a volume: the higher one is newer.
 /// </remarks>
-internal static class DumpLoads
+public static class DumpLoads
 {
     /// <summary>The earlier copy keeps its generation, so that a failed load does not make it look newer.</summary>
     /// <param name="target">from <see cref="VolumeSwitch.Begin"/></param>
     /// <param name="earlier">null if the name has no copy</param>
     /// <param name="isCreated">false if the first task creates the target in the engine</param>
-    public static void Begin(VolumeDraft draft, Volume target, Volume? earlier, bool isCreated)
+    internal static void Begin(VolumeDraft draft, Volume target, Volume? earlier, bool isCreated)
     {
         var hold = target.Hold! with { IsLoading = true };
         var loading = VolumeSwitch.Complete(draft, target, earlier is null ? [] : [earlier]);
@@ -31,7 +31,7 @@ internal static class DumpLoads
 
     /// <summary>Makes the switch final, and ends the isolation of the tasks that wait for no other dump.</summary>
     /// <returns>changes for the transaction that releases the holds</returns>
-    public static IEnumerable<Change> Complete(
+    internal static IEnumerable<Change> Complete(
         StateSnapshot state, VolumeDraft draft, Volume loaded, DateTimeOffset now)
     {
         if (EarlierCopyOf(draft, loaded) is { } earlier)
@@ -42,19 +42,19 @@ internal static class DumpLoads
 
     /// <summary>Switches the name back to the earlier copy, and deletes the new one. Its tasks stay isolated.</summary>
     /// <returns>changes for the same transaction as the draft's</returns>
-    public static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
+    internal static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
     {
         VolumeHolds.Release(draft, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
         if (EarlierCopyOf(draft, loading) is { } earlier)
             draft.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Hold = null });
-        return Evictions(state, [loading], now);
+        return EvictIsolated(state, [loading], now);
     }
 
     /// <summary>
     /// Undoes the unfinished loads after a cluster restore. The rows get the lowest generation, so the identities that
     /// nodes report select the new copy again if its load has succeeded since.
     /// </summary>
-    public static IEnumerable<Change> AfterRecovery(StateSnapshot state)
+    public static IEnumerable<Change> UndoUnfinished(StateSnapshot state)
     {
         var loading = state.Volumes.Values.Where(IsLoading).ToArray();
         if (loading.Length == 0)
@@ -69,13 +69,13 @@ internal static class DumpLoads
                 draft.PutKeepingGeneration(
                     earlier with { IsStale = false, Slots = copy.Slots, Hold = null, StoredGeneration = 1 });
         }
-        return draft.Changes.Concat(Evictions(state, loading, now));
+        return draft.Changes.Concat(EvictIsolated(state, loading, now));
     }
 
     public static bool IsLoading(Volume copy) => copy is { IsActive: true, Hold.IsLoading: true };
 
     /// <summary>A process binds its ports itself, so only those of a container can be withheld.</summary>
-    public static bool LacksHostPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
+    public static bool HasWithheldPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
         && state.Node(task.NodeId!.Value) is { Description.RunsImages: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
@@ -84,12 +84,12 @@ internal static class DumpLoads
 
     /// <summary>Jobs, readers and sidecar services would reach the data without a network, so they wait.</summary>
     /// <returns>the copy whose load the task waits for, or null</returns>
-    public static Volume? AwaitedBy(
+    internal static Volume? LoadAwaitedBy(
         StateSnapshot state, VolumeDraft draft, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
         foreach (var mount in mounts)
             if (draft.CopiesOf(mount.Name).FirstOrDefault(IsLoading) is { } copy
-                && (task.Run > 0 || !IsWritten(copy, mounts)))
+                && (task.Run > 0 || !IsWritable(copy, mounts)))
                 return copy;
         var spec = state.SpecOf(task);
         foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec))
@@ -100,7 +100,7 @@ internal static class DumpLoads
         return null;
     }
 
-    public static bool IsWritten(Volume copy, ImmutableArray<VolumeMount> mounts) =>
+    public static bool IsWritable(Volume copy, ImmutableArray<VolumeMount> mounts) =>
         mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
 
     private static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
@@ -112,17 +112,17 @@ internal static class DumpLoads
             yield return Change.Require(other);
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
         foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
-            yield return Change.Update(LacksHostPorts(state, task)
-                ? permit.Evict(task, $"volume {loaded.PlainName} is restored")
+            yield return Change.Update(HasWithheldPorts(state, task)
+                ? permit.Evict(task, $"volume {loaded.DisplayName} is restored")
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
     }
 
     private static Volume? EarlierCopyOf(VolumeDraft draft, Volume loading) =>
         draft.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Hold.IsLoading: true });
 
-    private static IEnumerable<Change> Evictions(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies
+    private static IEnumerable<Change> EvictIsolated(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies
         .SelectMany(copy => IsolatedUsersOf(state, copy), (copy, task) =>
             StopPermit.Unconditional(state, StopCause.OutdatedCopy, now)
-                .Evict(task, $"the restore of volume {copy.PlainName} failed"))
+                .Evict(task, $"the restore of volume {copy.DisplayName} failed"))
         .DistinctBy(task => task.Id).Select(Change.Update);
 }

@@ -18,15 +18,15 @@ internal enum LocalDataKind
 }
 
 /// <summary>The definition of "this task has local data". Pure.</summary>
-internal static class LocalData
+public static class LocalData
 {
     /// <summary>The task's replacement would wait for its node, or start elsewhere without the data.</summary>
     public static bool Has(StateSnapshot state, ServiceTask task) => KindOf(state, task) >= LocalDataKind.Unbound;
 
-    public static LocalDataKind KindOf(StateSnapshot state, ServiceTask task) => KindOn(state, task, task.NodeId);
+    internal static LocalDataKind KindOf(StateSnapshot state, ServiceTask task) => KindOn(state, task, task.NodeId);
 
     /// <param name="node">null for a task without a node, which is never bound</param>
-    public static LocalDataKind KindOn(StateSnapshot state, ServiceTask task, NodeId? node)
+    internal static LocalDataKind KindOn(StateSnapshot state, ServiceTask task, NodeId? node)
     {
         var spec = state.SpecOf(task);
         if (!spec.Template.HasMounts())

@@ -98,7 +98,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
             return;
         var atOrigin = HomeOn(origin) with { Paths = user.Paths };
         var stored = PathHomes.RecordsIn(state, user.Spec.Namespace)
-            .Where(row => row.Home!.IsConfirmed || state.ServiceNamed(row.PlainName) is not null);
+            .Where(row => row.Home!.IsConfirmed || state.ServiceNamed(row.DisplayName) is not null);
         var sharers = _rows.Values.UnionBy(stored, row => row.Key)
             .Where(row => row.Key != user.Key && row.Home!.Paths.Any(user.Overlaps))
             .OrderBy(row => !PathHomes.ShareData(atOrigin, row.Home!)).ToList();
@@ -112,13 +112,13 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
             return;
         var (name, source) = (user.Spec.Name, user.Paths[0].Source);
         if (sharers.Find(row => row.Home!.NodeId != home.NodeId && PathHomes.ShareData(atOrigin, row.Home)) is { } peer)
-            Warnings.Add($"{name} and {peer.PlainName} mount the same path, but constraints or volumes keep them on "
+            Warnings.Add($"{name} and {peer.DisplayName} mount the same path, but constraints or volumes keep them on "
                 + $"nodes {home.Hostname} and {peer.Home!.Hostname}: they will not see each other's files");
         foreach (var nodes in user.NodesWithContent.Where(nodes => !nodes.Contains(home.Hostname)))
             Warnings.Add($"{name} starts on node {home.Hostname}, but {nodes.Key} has content only on "
                 + $"{string.Join(", ", nodes)}. To use that data, run: swarmnet volume reset --node {nodes.First()} "
                 + $"{ShellWords.Quote(nodes.Key)}{Namespaces.Flag(user.Spec.Namespace)}");
-        if (AutoscaleOptions.MostAtOnce(user.Spec) > 1 && state.Nodes.Count > 1)
+        if (AutoscaleOptions.MaxConcurrency(user.Spec) > 1 && state.Nodes.Count > 1)
             Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
                 + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
     }
@@ -130,7 +130,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
             nodes = NodesFor([user]);
         // Only project paths are known to be on the client's node.
         if (nodes.Count > 0 && group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
-            nodes = [.. nodes.Where(node => node.TakesTasks).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
+            nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
         else if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))
             return HomeOn(origin);
         return HomeOn(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(n => n.Id)] };
@@ -143,8 +143,8 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
     private List<Node> NodesFor(List<PathUser> users) =>
     [
         .. state.Nodes.Values
-            .Where(node => node.TakesTasks || (isLocal && node.Id == origin.Id))
-            .Where(node => users.TrueForAll(user => PlacementFit.ReasonAgainst(node, user.Spec) is null))
+            .Where(node => node.IsSchedulable || (isLocal && node.Id == origin.Id))
+            .Where(node => users.TrueForAll(user => PlacementFit.RejectionOf(node, user.Spec) is null))
             .OrderBy(node => node.Id != origin.Id),
     ];
 

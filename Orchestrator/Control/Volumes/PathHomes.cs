@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Volumes;
 /// A service's <see cref="PathHome"/> is the node that has the files of its relative bind mounts. Finds these nodes,
 /// and updates them from task statuses. Pure.
 /// </summary>
-internal static class PathHomes
+public static class PathHomes
 {
     public static string KeyOf(ServiceSpec spec) => Namespaces.Qualify(spec.Namespace, spec.Name);
 
@@ -70,7 +70,7 @@ internal static class PathHomes
     /// <summary>Confirms the home when a task has run, or tries another node if a path is missing there.</summary>
     /// <param name="task">the task with its new status</param>
     /// <param name="changed">the records that this batch of statuses changes, by key</param>
-    public static void Follow(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
+    public static void UpdateFrom(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
     {
         var spec = state.SpecOf(task);
         var row = Current(state.Placements[KeyOf(spec)]);
@@ -90,7 +90,7 @@ internal static class PathHomes
             && home.Paths.Any(path => task.Status.CannotMount(path.Source));
         if (!isPathMissing)
             return;
-        if (home.Alternatives.Select(state.Node).FirstOrDefault(other => other is { TakesTasks: true }) is { } next)
+        if (home.Alternatives.Select(state.Node).FirstOrDefault(other => other is { IsSchedulable: true }) is { } next)
             MoveHomes(WithSharers([row], RecordsIn(state, spec.Namespace).Select(Current)), id, next, changed);
 
         PlacementRecord Current(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;

@@ -21,7 +21,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         if (matching.DistinctBy(row => row.Home!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
             matching = matching.FindAll(IsLost);
         var rows = PathHomes.WithSharers(matching, all);
-        foreach (var service in rows.Select(row => state.ServiceNamed(row.PlainName)).OfType<Service>())
+        foreach (var service in rows.Select(row => state.ServiceNamed(row.DisplayName)).OfType<Service>())
             RequireStopped(service, node);
         return rows.ConvertAll(row => row with { Home = row.Home!.ConfirmedOn(node) });
 
@@ -32,9 +32,9 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     public List<PlacementRecord> Unbind()
     {
         var rows = Matching(PathHomes.RecordsIn(state, ns));
-        if (rows.Find(row => state.ServiceNamed(row.PlainName) is not null) is { } used)
-            throw BackupRunException.InUse(
-                $"path {path} belongs to service {used.PlainName}: choose its new node with --node");
+        if (rows.Find(row => state.ServiceNamed(row.DisplayName) is not null) is { } used)
+            throw StorageException.InUse(
+                $"path {path} belongs to service {used.DisplayName}: choose its new node with --node");
         return rows.ConvertAll(row =>
         {
             var kept = row.Home!.Paths.RemoveAll(item => MountSources.Overlap(item.Source, path));
@@ -47,7 +47,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         var matching = rows.Where(row => row.Home!.Overlaps(path)).ToList();
         return matching.Count > 0
             ? matching
-            : throw BackupRunException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
+            : throw StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
     }
 
     private IEnumerable<PlacementRecord> NewBindings(Node node) =>
@@ -67,7 +67,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         foreach (var task in state.TasksOf(service.Id).Values)
             if (task.Status.State.HoldsResources() && task.NodeId is { } id && id != target.Id
                 && state.Node(id) is { IsDown: false } node)
-                throw BackupRunException.InUse(
+                throw StorageException.InUse(
                     $"task {state.NameOf(task)} still runs on node {node.Description.Hostname}. Stop it before you "
                     + $"copy its data: drain the node, or run swarmnet service scale {service.Spec.Name}=0"
                     + Namespaces.Flag(ns));

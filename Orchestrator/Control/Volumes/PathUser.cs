@@ -34,7 +34,7 @@ public sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
             if (spec.Endpoint?.Ports.Any(port => port is { Mode: PublishMode.Host, Published: > 0, PublishedEnd: 0 })
                 == true)
                 perNode = 1;
-            return spec.Mode.IsPerNode || (perNode > 0 && AutoscaleOptions.MostAtOnce(spec) > perNode);
+            return spec.Mode.IsPerNode || (perNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > perNode);
         }
     }
 

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Volumes;
 /// copy would diverge from it, so tasks with volumes wait until every node has reported its volumes or is removed.
 /// Pure; one instance for each decision.
 /// </summary>
-internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
+public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>Omits the old node IDs of hosts that have reported under a new one.</summary>
     public Node[] Unreported => field ??=
@@ -38,7 +38,7 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         $"node {node.Description.Hostname} has not reported its volumes since the cluster was restored: try again";
 
     /// <summary>Marks the node as not having reported its volumes since the restore.</summary>
-    public static Node Awaited(Node node) => node with
+    public static Node MarkUnreported(Node node) => node with
     {
         Description = node.Description with
         {
@@ -65,14 +65,14 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         {
             var host = node.Description.Hostname;
             var noun = copies.Exists(copy => copy.IsActive) ? "a newer copy of volume" : "volume";
-            var reason = $"{noun} {EngineNames.Plain(name)} may be on node {host}, which has not connected since the "
+            var reason = $"{noun} {EngineNames.DisplayName(name)} may be on node {host}, which has not connected since the "
                 + "cluster was restored";
             if (!node.IsDown)
                 return reason;
             if (!failsOver && !copies.Exists(copy => WasResetWithout(node, copy)))
                 return $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}";
         }
-        return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.Plain(name)} is being added" : null;
+        return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.DisplayName(name)} is being added" : null;
     }
 
     /// <summary>The copy's node may have been down when the copy was replaced, and would not know that.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Maintains the <see cref="PlacementRecord"/> rows, and bounds their size and number. Pure.</summary>
-internal static class PlacementRecords
+public static class PlacementRecords
 {
     /// <summary>Higher slots rely on the task history.</summary>
     public const int MaxSlots = 100;
@@ -21,8 +21,8 @@ internal static class PlacementRecords
         foreach (var task in tasks)
         {
             if (!state.Placements.IsEmpty && PathHomes.StoredFor(state, state.SpecOf(task)) is not null)
-                PathHomes.Follow(state, task, rows ??= new(StringComparer.Ordinal));
-            if (task.OnlyNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
+                PathHomes.UpdateFrom(state, task, rows ??= new(StringComparer.Ordinal));
+            if (task.PinnedNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
                 continue;
             var spec = state.SpecOf(task);
             if (!spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData))

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Volumes;
 /// Stops the tasks whose volume a backup, restore or move has reserved (a hold). The stop is a lease, so the node can
 /// resume the tasks without a manager. Pure.
 /// </summary>
-internal static class Suspensions
+public static class Suspensions
 {
     public const string ResumedError =
         "the node started the volume's tasks again: it reached the downtime limit, or lost contact with the managers";
@@ -22,10 +22,10 @@ internal static class Suspensions
     {
         var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
         foreach (var copy in copies.Select(copy => copy with { Hold = hold }))
-            foreach (var user in WantedUsersOf(state, copy))
+            foreach (var user in ActiveUsersOf(state, copy))
             {
                 if (!CanSuspend(state, user))
-                    stopped.TryAdd(user.Key, permit.Evict(user, VolumeHolds.TextOf(copy)!));
+                    stopped.TryAdd(user.Key, permit.Evict(user, VolumeHolds.ReasonOf(copy)!));
                 else
                     foreach (var task in WithSharers(state, user))
                         stopped[task.Key] = Suspended(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
@@ -38,14 +38,14 @@ internal static class Suspensions
     /// <see cref="VolumeHold.IsBroken"/> is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
-    public static ImmutableArray<Change> EndUsers(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
+    public static ImmutableArray<Change> EvictUsers(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
         var evicted =
             from copy in copies
             where copy.Hold is { StopsTasks: true }
-            from task in WantedUsersOf(state, copy).Where(IsStaying)
-            select permit.Evict(task, VolumeHolds.TextOf(copy)!);
+            from task in ActiveUsersOf(state, copy).Where(IsStaying)
+            select permit.Evict(task, VolumeHolds.ReasonOf(copy)!);
         return [.. evicted.DistinctBy(task => task.Id).Select(Change.Update)];
     }
 
@@ -57,7 +57,7 @@ internal static class Suspensions
 
     /// <summary>The task has not ended, and is not about to be replaced.</summary>
     public static bool IsStaying(ServiceTask task) =>
-        task is { Desired: <= TaskState.Complete, Eviction: null or { Gentle: true } }
+        task is { Desired: <= TaskState.Complete, Eviction: null or { IsGraceful: true } }
         && !task.Status.State.IsTerminal();
 
     public static bool AreSupportedBy(Node? node) =>
@@ -70,7 +70,7 @@ internal static class Suspensions
             .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
     ];
 
-    private static IEnumerable<ServiceTask> WantedUsersOf(StateSnapshot state, Volume copy) =>
+    private static IEnumerable<ServiceTask> ActiveUsersOf(StateSnapshot state, Volume copy) =>
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
     /// <summary>Adds the tasks that share this task's network or volumes: they lose them when it stops.</summary>
@@ -93,7 +93,7 @@ internal static class Suspensions
             suspension = new Suspension
             {
                 Number = (task.Status.Suspension?.Number ?? 0) + 1,
-                Reason = VolumeHolds.TextOf(copy)!,
+                Reason = VolumeHolds.ReasonOf(copy)!,
                 At = now,
                 Limit = copy.Hold!.MaxDowntime < Lease ? copy.Hold.MaxDowntime.Value : Lease,
             };

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Data that tasks keep outside of their named volumes; see <see cref="ImageVolumes"/>. Pure.</summary>
-internal static class UnsavedData
+public static class UnsavedData
 {
     public static IEnumerable<string> WarningsOf(StateSnapshot state, ServiceTask task) =>
         task.Status.ImageVolumes.Select(path => ImageVolumes.Warning(state.SpecOf(task), path));

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Creates the rows for volumes that were in use before the cluster tracked them. Pure.</summary>
-internal static class VolumeAdoption
+public static class VolumeAdoption
 {
     /// <summary>Each slot keeps the volume on the node where it ran last. Those on earlier nodes are stale.</summary>
     public static IEnumerable<Change> Of(StateSnapshot state, DateTimeOffset now)
@@ -30,7 +30,7 @@ internal static class VolumeAdoption
     }
 
     /// <summary>Records the copy on the task's node, unless the task's slot has one already.</summary>
-    public static void Adopt(StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount)
+    internal static void Adopt(StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount)
     {
         var slot = VolumeMounts.SlotOf(state, task);
         if (state.Node(task.NodeId!.Value) is not { } node || state.Service(task.ServiceId) is not { } service

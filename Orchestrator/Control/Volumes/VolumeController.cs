@@ -89,7 +89,7 @@ public sealed class VolumeController : IController
         if (volume.IsTombstone)
             Tombstones.DeleteIfObsolete(draft, volume, node);
         else if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
-            VolumeHolds.Keep(draft, volume);
+            VolumeHolds.ReleaseAndKeep(draft, volume);
         else if (VolumeHolds.IsAbandoned(state, volume))
             VolumeHolds.Release(draft, volume);
         else if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
@@ -134,7 +134,7 @@ public sealed class VolumeController : IController
             draft.Put(volume with
             {
                 Removal = "",
-                Warning = $"volume {volume.PlainName} was not removed from node {volume.Hostname}: {result.Error}",
+                Warning = $"volume {volume.DisplayName} was not removed from node {volume.Hostname}: {result.Error}",
                 IsStale = volume.IsStale || draft.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
             });
         else if ((found?.Id == volume.Id && !volume.IsLabelled) || volume.Hostname != node.Description.Hostname)

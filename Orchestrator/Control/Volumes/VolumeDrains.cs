@@ -6,17 +6,17 @@ namespace Orchestrator.Control.Volumes;
 internal static class VolumeDrains
 {
     /// <summary>The node's drain moves volumes, and the task stays until its volumes have moved.</summary>
-    public static bool Keeps(StateSnapshot state, Node node, ServiceTask task) =>
-        Draining.MoveRequestOf(node) is not null && task.OnlyNode is null
+    public static bool KeepsTask(StateSnapshot state, Node node, ServiceTask task) =>
+        Draining.MoveRequestOf(node) is not null && task.PinnedNode is null
         && (HasDataOn(state, node, task) || (task.Grant?.Shared ?? []).Any(
-            shared => state.Task(shared.TaskId) is { } owner && Keeps(state, node, owner)));
+            shared => state.Task(shared.TaskId) is { } owner && KeepsTask(state, node, owner)));
 
     /// <summary>
     /// A task whose data is on this node may be placed there despite the node's availability or a full disk.
     /// Otherwise a backup or a failed move would leave it stopped.
     /// </summary>
     public static bool MayReturn(StateSnapshot state, Node node, ServiceTask task) =>
-        node is { IsReady: true, Description.RuntimeError.Length: 0 } && (Keeps(state, node, task)
+        node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
             || (node.Spec.Availability != Availability.Drain && task.Restart is { } restart
                 && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
                 && VolumeHolds.HasStopped(old)));

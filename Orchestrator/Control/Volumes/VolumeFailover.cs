@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>When a task may start without the data of its local volume.</summary>
-internal enum FailoverPolicy
+public enum FailoverPolicy
 {
     Never,
 
@@ -17,7 +17,7 @@ internal enum FailoverPolicy
 }
 
 /// <summary>Reads <see cref="ServiceOptions.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
-internal static class VolumeFailover
+public static class VolumeFailover
 {
     public static FailoverPolicy Of(StateSnapshot state, ServiceId service)
     {

@@ -11,11 +11,11 @@ internal sealed record HoldStop(ImmutableArray<Change> Changes, string? Waiting)
 /// A <see cref="VolumeHold"/> reserves a copy (a volume on one node) for a backup, restore or move. Every placement
 /// updates the copy's row, so a concurrent placement and hold cannot both be committed. Pure.
 /// </summary>
-internal static class VolumeHolds
+public static class VolumeHolds
 {
     /// <returns>why no other operation may use the copy; null if it is not held</returns>
-    public static string? TextOf(Volume copy) =>
-        copy.Hold is { } hold ? $"volume {copy.PlainName} is {hold.Reason}" : null;
+    public static string? ReasonOf(Volume copy) =>
+        copy.Hold is { } hold ? $"volume {copy.DisplayName} is {hold.Reason}" : null;
 
     /// <summary>Tasks that may have the copy open, including those that share the volumes of such a task.</summary>
     public static IEnumerable<ServiceTask> UsersOf(StateSnapshot state, Volume copy) => copy.IsActive
@@ -41,13 +41,13 @@ internal static class VolumeHolds
         foreach (var copy in state.VolumesOn(node))
             if (copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }
                 && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true }
-                && DumpLoads.IsWritten(copy, VolumeMounts.Of(state, task)))
+                && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
                 return copy;
         return null;
     }
 
-    /// <summary>Reserves the copies without stopping their tasks. Check <see cref="TextOf"/> first.</summary>
-    public static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
+    /// <summary>Reserves the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
+    internal static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
     {
         foreach (var copy in copies)
             draft.Put(copy with { Hold = hold with { StopsTasks = false } });
@@ -55,9 +55,9 @@ internal static class VolumeHolds
 
     /// <summary>
     /// Holds the copies and stops their users, if the <see cref="AvailabilityGate"/> admits that. The stop does not
-    /// count as a failure. Check <see cref="TextOf"/> and <see cref="JobUsing"/> first.
+    /// count as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.
     /// </summary>
-    public static HoldStop Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
+    internal static HoldStop Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
         StopCause cause, DateTimeOffset now)
     {
         var gate = new AvailabilityGate(state, now);
@@ -72,7 +72,7 @@ internal static class VolumeHolds
 
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
     public static bool Interrupts(StateSnapshot state, ServiceTask task) => HasStopped(task)
-        || task is { Suspension: not null } or { Status: { Suspension: not null, Serves: false } }
+        || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
         || (task is { Status.State: < TaskState.Running, Restart: { } restart }
             && state.Task(restart.Replaces) is { } old && HasStopped(old));
 
@@ -96,17 +96,17 @@ internal static class VolumeHolds
             Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
                 + "saved. If that finished, it has the current data: select it with swarmnet volume reset "
                 + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
-        })).Concat(DumpLoads.AfterRecovery(state));
+        })).Concat(DumpLoads.UndoUnfinished(state));
 
     /// <summary>Lets tasks use the copy again. An incomplete copy is deleted instead.</summary>
-    public static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    internal static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
     {
         Hold = null,
         Removal = copy is { IsIncomplete: true, Removal.Length: 0 } ? $"incomplete/{copy.Id}" : copy.Removal,
     });
 
     /// <summary>Releases a copy of a move without deleting it: it may be all that is left of the data.</summary>
-    public static Volume Keep(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    internal static Volume ReleaseAndKeep(VolumeDraft draft, Volume copy) => draft.Put(copy with
     {
         Hold = null,
         Warning = !copy.IsIncomplete ? copy.Warning
@@ -117,7 +117,7 @@ internal static class VolumeHolds
 
     /// <summary>The operation that holds the copy is gone or over.</summary>
     public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Hold is { } hold
-        && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation) is null or IVolumeOperation { IsOver: true };
+        && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation) is null or IVolumeOperation { IsFinished: true };
 
     private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
         VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)

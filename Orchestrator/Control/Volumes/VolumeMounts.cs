@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>A task's mount of a named volume.</summary>
 /// <param name="Name">in the form of <see cref="Volume.Name"/></param>
-internal sealed record VolumeMount(string Name, Mount Mount)
+public sealed record VolumeMount(string Name, Mount Mount)
 {
     /// <summary>Whether the volume is local on the node. An existing one wins: engines ignore new options.</summary>
     public bool IsLocalOn(Node? node) =>
@@ -15,7 +15,7 @@ internal sealed record VolumeMount(string Name, Mount Mount)
 }
 
 /// <summary>Resolves the named volumes of tasks. Pure.</summary>
-internal static class VolumeMounts
+public static class VolumeMounts
 {
     public static ImmutableArray<VolumeMount> Of(StateSnapshot state, ServiceTask task)
     {
@@ -54,11 +54,11 @@ internal static class VolumeMounts
 
     /// <summary>Several tasks of the service mount this same name at a time.</summary>
     public static bool IsSharedByReplicas(ServiceSpec spec, Mount mount) =>
-        spec.Mode.IsPerNode || (AutoscaleOptions.MostAtOnce(spec) > 1 && !IsPerSlot(mount));
+        spec.Mode.IsPerNode || (AutoscaleOptions.MaxConcurrency(spec) > 1 && !IsPerSlot(mount));
 
     /// <summary>The task's entry in <see cref="Volume.Slots"/>; null for a task of a global service.</summary>
     public static string? SlotOf(StateSnapshot state, ServiceTask task) =>
-        task.OnlyNode is null ? state.NameOf(task) : null;
+        task.PinnedNode is null ? state.NameOf(task) : null;
 
     /// <summary>A rejected task counts until it is retried.</summary>
     public static bool NeedsVolumes(ServiceTask task) => task.Desired <= TaskState.Complete

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>
 /// The part of <see cref="InUse"/> that decides which copies must not be deleted. A copy is a volume on one node. Pure.
 /// </summary>
-internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
+public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
     private readonly Dictionary<NodeId, ILookup<string, Service>> _byNode = [];
 
@@ -39,13 +39,13 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
     /// <returns>why the copy must not be deleted; null if it may be</returns>
     public string? RefusalFor(Volume copy)
     {
-        if (VolumeHolds.TextOf(copy) is { } hold)
+        if (VolumeHolds.ReasonOf(copy) is { } hold)
             return $"{hold}: wait until that has finished, or cancel it";
         if (copy is { IsStale: true, IsIncomplete: false })
             return RefusalForSpare(copy.Name, isUnknown: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
             ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
-        return user is null ? null : $"volume {copy.PlainName} is in use by {user}: remove the service first; or, to "
+        return user is null ? null : $"volume {copy.DisplayName} is in use by {user}: remove the service first; or, to "
             + $"start empty, scale it to 0 and run swarmnet volume reset {EngineNames.Arguments(copy.Name)}";
     }
 
@@ -66,7 +66,7 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
         if (state.Volumes.StartingWith($"{name}/").Any())
             return RefusalForSpare(name, isUnknown);
         return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
-            ? $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}: remove the service first"
+            ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: remove the service first"
             : null;
     }
 
@@ -77,7 +77,7 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
         var mayBeNewest = isUnknown
             || state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive && IsUnavailable(row.Value));
         return mayBeNewest && ByName[name].FirstOrDefault() is { } service
-            ? $"volume {EngineNames.Plain(name)} is in use by service {service.Spec.Name}, and this copy may have its "
+            ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}, and this copy may have its "
                 + "newest available data: see swarmnet doctor"
             : null;
     }
@@ -92,7 +92,7 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
         var mode = service.Spec.Mode;
         if (mode.IsPerNode)
             return [0];
-        var count = mode.IsJob ? Math.Max(1, mode.TotalCompletions) : AutoscaleOptions.MostAtOnce(service.Spec);
+        var count = mode.IsJob ? Math.Max(1, mode.TotalCompletions) : AutoscaleOptions.MaxConcurrency(service.Spec);
         return count > 0 ? Enumerable.Range(1, (int)count) : RecordedSlots[service.UniqueName!].Union([1]);
     }
 
@@ -101,8 +101,8 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
         if (!service.Spec.Mode.IsPerNode)
             return SlotsOf(service).Any(slot => copy.Slots.Contains($"{service.Spec.Name}.{slot}"));
         // A global service has no task on an available node only if its constraints exclude the node.
-        return state.Node(copy.NodeId) is { } node && (!node.TakesTasks || service.Spec.Mode.IsJob
-            || state.TasksOf(service.Id).Values.Any(task => task.OnlyNode == node.Id
+        return state.Node(copy.NodeId) is { } node && (!node.IsSchedulable || service.Spec.Mode.IsJob
+            || state.TasksOf(service.Id).Values.Any(task => task.PinnedNode == node.Id
                 && task.Desired <= TaskState.Complete));
     }
 

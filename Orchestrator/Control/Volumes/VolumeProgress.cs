@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Volumes;
 /// Updates volumes from the statuses of their tasks. It runs in the transaction that stores the statuses, because an
 /// ended task may be deleted before a controller sees it. Pure.
 /// </summary>
-internal static class VolumeProgress
+public static class VolumeProgress
 {
     /// <param name="reported">tasks with their new statuses</param>
     public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> reported, DateTimeOffset now)

@@ -46,8 +46,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         && !node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
             .Any(member => member?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= identity.Generation);
 
-    private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } space
-        || state.All(StoredKinds.Namespaces).ContainsKey(space);
+    private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } ns
+        || state.All(StoredKinds.Namespaces).ContainsKey(ns);
 
     private Volume RowOf(Node host, EngineVolume found, VolumeIdentity identity) =>
         _draft.New(identity.Name, host, "") with
@@ -122,7 +122,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             Meta = existing?.Meta ?? copy.Meta,
             Hold = existing?.Hold,
             Slots = [.. copy.Slots.Union(inherited)],
-            Warning = peers.Length == 0 ? "" : $"volume {copy.PlainName} now uses Docker volume {copy.EngineName} on "
+            Warning = peers.Length == 0 ? "" : $"volume {copy.DisplayName} now uses Docker volume {copy.EngineName} on "
                 + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
         });
     }
@@ -163,7 +163,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     {
         var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
         foreach (var task in tasks.Where(task => task.Desired <= TaskState.Complete))
-            _evictions.TryAdd(task.Key, Change.Update(permit.Evict(task, $"volume {copy.PlainName} has a newer copy")));
+            _evictions.TryAdd(task.Key, Change.Update(permit.Evict(task, $"volume {copy.DisplayName} has a newer copy")));
     }
 
     private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;

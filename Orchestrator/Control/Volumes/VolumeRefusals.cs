@@ -7,14 +7,14 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Refusals shared by volume commands. A hold reserves a copy for a move, a backup or a restore.</summary>
 public static class VolumeRefusals
 {
-    public static BackupRunException NotFound(string name) =>
-        BackupRunException.Missing($"volume {EngineNames.Plain(name)} not found");
+    public static StorageException NotFound(string name) =>
+        StorageException.Missing($"volume {EngineNames.DisplayName(name)} not found");
 
     /// <summary>For a request that needs one volume, but names a slot template.</summary>
     public static string TemplateProblem(StateSnapshot state, string ns, string template)
     {
         const int MaxNames = 20;
-        var names = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.PlainName)
+        var names = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.DisplayName)
             .Where(name => SlotTemplates.Matches(template, name)).Distinct().ToArray();
         if (names.Length == 0)
             return $"no volume matches the template {template}";
@@ -24,7 +24,7 @@ public static class VolumeRefusals
 
     public static void RequireNoHold(IEnumerable<Volume> copies)
     {
-        if (copies.Select(VolumeHolds.TextOf).FirstOrDefault(text => text is not null) is { } text)
-            throw BackupRunException.InUse($"{text}: wait until that has finished, or cancel it");
+        if (copies.Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null) is { } text)
+            throw StorageException.InUse($"{text}: wait until that has finished, or cancel it");
     }
 }

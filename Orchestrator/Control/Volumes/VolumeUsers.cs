@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Finds the tasks that use each volume. Use is derived from the tasks, so it is never stale.</summary>
-internal sealed class VolumeUsers(StateSnapshot state)
+public sealed class VolumeUsers(StateSnapshot state)
 {
     private ILookup<(string Name, NodeId? Node), ServiceTask> Tasks => field ??= (
         from service in state.Services.Values

@@ -12,7 +12,7 @@ namespace Orchestrator.Control.Volumes;
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {
-    private readonly string _plainName = EngineNames.Plain(name);
+    private readonly string _plainName = EngineNames.DisplayName(name);
     private readonly VolumeUsers _users = new(state);
     private readonly VolumeDraft _draft = new(state, now);
 
@@ -28,19 +28,19 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 ? copy.IsIncomplete && copy.EngineName == incomplete
                 : !onlyStale || (copy.IsStale && copy is not { IsIncomplete: true, Hold: null })).ToArray();
         if (copies.Length == 0)
-            throw _draft.CopiesOf(name).Count == 0 ? VolumeRefusals.NotFound(name) : BackupRunException.Missing(
+            throw _draft.CopiesOf(name).Count == 0 ? VolumeRefusals.NotFound(name) : StorageException.Missing(
                 $"volume {_plainName} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
         var needs = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
         if (copies.Select(needs.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
-            throw BackupRunException.InUse(refusal);
+            throw StorageException.InUse(refusal);
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
             if (state.Node(copy.NodeId) is not { } host)
                 _draft.Delete(copy);
             else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
                 _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
             else // version 0.2 or earlier
-                throw BackupRunException.Conflict($"volume {_plainName} is on node {copy.Hostname}, which cannot "
+                throw StorageException.Conflict($"volume {_plainName} is on node {copy.Hostname}, which cannot "
                     + "remove volumes: it needs this version of swarmnet");
         // After a cluster restore, the state may have only stale copies of a name that a service needs.
         var isWholeName = node is null && !onlyStale && incomplete is null
@@ -71,10 +71,10 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         VolumeRefusals.RequireNoHold(_draft.CopiesOf(name));
         var target = FindTarget(node, chosen);
         if (target is null && chosen.Length > 0)
-            throw BackupRunException.Missing(
+            throw StorageException.Missing(
                 $"volume {_plainName} has no copy {chosen} on node {node.Description.Hostname}");
         if (target is not { Removal.Length: 0 })
-            throw BackupRunException.Conflict($"node {node.Description.Hostname} has no local volume {_plainName}: "
+            throw StorageException.Conflict($"node {node.Description.Hostname} has no local volume {_plainName}: "
                 + "create it there with docker volume create" + (name == _plainName ? "" : $" {name}")
                 + ", and copy the data into it first");
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
@@ -137,7 +137,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 && state.Node(task.NodeId!.Value) is { IsDown: false })
             .Select(state.NameOf).Distinct().Order(StringComparer.Ordinal).ToArray();
         if (running.Length > 0)
-            throw BackupRunException.InUse($"volume {_plainName} is in use by task {running[0]}"
+            throw StorageException.InUse($"volume {_plainName} is in use by task {running[0]}"
                 + (running.Length > 1 ? $" and {running.Length - 1} more" : "")
                 + ": remove the service or scale it to 0 first");
         foreach (var copy in copies)

@@ -12,7 +12,7 @@ namespace Orchestrator.Control.Volumes;
 /// (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all namespaces, so
 /// a predecessor may belong to another one. An exclusive task of <c>exec --new</c> counts too.
 /// </summary>
-internal sealed class WriterGate
+public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
     private readonly ILookup<TaskSlot, ServiceTask> _started;
@@ -23,17 +23,17 @@ internal sealed class WriterGate
     public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
     {
         _state = state;
-        _started = tasks.Where(MayRun).ToLookup(task => task.Place);
-        var wanted = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
-        var slots = wanted.Select(task => task.Place).ToHashSet();
-        _removedBySource = tasks.Where(task => !slots.Contains(task.Place))
+        _started = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
+        var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
+        var slots = active.Select(task => task.SlotKey).ToHashSet();
+        _removedBySource = tasks.Where(task => !slots.Contains(task.SlotKey))
             .Concat(TasksOfRemovedServices(state.Unscoped))
             .Concat(tasks.Take(1).SelectMany(task => TasksOfExclusiveOneOffs(state, task.ServiceId)))
             .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
         _sharedSources = _removedBySource.Count == 0
             ? []
-            : [.. wanted.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
+            : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
     }
 
     /// <summary>
@@ -41,22 +41,22 @@ internal sealed class WriterGate
     /// known, and a lost node may return in the meantime.
     /// </summary>
     /// <param name="awaited">a predecessor that the task's node waits for</param>
-    public bool Holds(ServiceTask task, ServiceTask? awaited = null) =>
-        (_started.Contains(task.Place) || _removedBySource.Count > 0)
+    public bool Blocks(ServiceTask task, ServiceTask? awaited = null) =>
+        (_started.Contains(task.SlotKey) || _removedBySource.Count > 0)
         && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task)
             || PredecessorOf(task, awaited) is not null);
 
     /// <summary>The tasks that may write to the mount's source, which must not contain a template.</summary>
-    public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string space, Mount mount)
+    public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string ns, Mount mount)
     {
         var gate = new WriterGate(state, []);
-        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(space, mount.Source);
+        var source = MountPaths.HostPathOf(mount) ?? EngineNames.Of(ns, mount.Source);
         return state.Tasks.Values.Where(task => MayRun(task) && state.SpecOf(task).Template.HasMounts()
             && gate.SourcesOf(task).Any(other => MountSources.Overlap(source, other)));
     }
 
     /// <returns>null when none runs on a reachable node</returns>
-    public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _started[task.Place]
+    public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _started[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id)
         .Concat(
             from source in SourcesOf(task)
@@ -65,7 +65,7 @@ internal sealed class WriterGate
             from old in writers
             where Conflicts(task, old, _sharedSources.Contains(source) || _sharedSources.Contains(writers.Key))
             select old)
-        .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayRunOn(_state, old));
+        .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayStillRun(_state, old));
 
     /// <summary>
     /// A service that already runs other writers of the source need not wait for one more, and a global service has
@@ -73,7 +73,7 @@ internal sealed class WriterGate
     /// </summary>
     private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared) => old.ServiceId == task.ServiceId
         ? !isShared
-        : (old.NodeId ?? old.OnlyNode) == task.NodeId || (!isShared && (old.OnlyNode is null || task.OnlyNode is null));
+        : (old.NodeId ?? old.PinnedNode) == task.NodeId || (!isShared && (old.PinnedNode is null || task.PinnedNode is null));
 
     /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
     public static bool MayRun(ServiceTask task) => task.IsReleased && !task.Status.State.IsTerminal();

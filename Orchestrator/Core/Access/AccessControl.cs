@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Orchestrator.Core.Access;
 
 /// <summary>Connects callers and permissions to ASP.NET Core's authentication and authorization.</summary>
-internal static class AccessControl
+public static class AccessControl
 {
     private const string Scheme = "Caller";
 

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Access;
 
 /// <summary>A set of permissions. A new kind is open only to <see cref="Admin"/> until it is granted here.</summary>
-internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
+public sealed class AccessRole(params IEnumerable<Permission>[] grants)
 {
     private readonly HashSet<Permission> _grants = [.. grants.SelectMany(grant => grant)];
 

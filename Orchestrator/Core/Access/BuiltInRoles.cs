@@ -3,7 +3,7 @@ using static Orchestrator.Core.Access.Verb;
 namespace Orchestrator.Core.Access;
 
 /// <summary>The roles for users. Only <see cref="AccessRole.Admin"/> allows root access to a node.</summary>
-internal static class BuiltInRoles
+public static class BuiltInRoles
 {
     public const string AdminName = "admin";
 

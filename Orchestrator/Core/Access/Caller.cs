@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Access;
 
 /// <summary>The sender of a request on any listener, stored in <see cref="HttpContext.User"/>.</summary>
 /// <param name="name">identifies the caller in messages and in the audit log; never a secret</param>
-internal sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPrincipal
+public sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPrincipal
 {
     /// <summary>A caller that has the role in the whole cluster.</summary>
     public Caller(string name, AccessRole role) : this(name, [new Grant(role, Namespaces.All)])
@@ -54,7 +54,7 @@ internal sealed class Caller(string name, ImmutableArray<Grant> grants) : Claims
     public Permission? FirstMissingPermission(Grant grant) => PermissionCatalog.All.FirstOrDefault(
         permission => grant.Allows(permission, grant.Namespace) && !MayGrant(permission, grant.Namespace));
 
-    public string Lacks(Permission permission, string? ns = null)
+    public string DenialMessage(Permission permission, string? ns = null)
     {
         var (message, scope) = ($"{name} lacks the permission \"{permission}\"", ns ?? Namespace);
         if (scope == Namespaces.All)

@@ -5,7 +5,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Core.Access;
 
 /// <summary>Authenticates callers of the cluster port. The TLS handshake has verified their certificates.</summary>
-internal sealed class ClusterAuthenticator : IAuthenticator
+public sealed class ClusterAuthenticator : IAuthenticator
 {
     public const string NodesOnly = "only nodes of this cluster may do this: connect with a node's certificate";
 
@@ -31,4 +31,4 @@ internal sealed class ClusterAuthenticator : IAuthenticator
 }
 
 /// <summary>Metadata of a cluster port route whose credential is in the request body, not a certificate.</summary>
-internal sealed record BodyCredential(Func<HttpContext, ValueTask<Caller>> AuthenticateAsync);
+public sealed record BodyCredential(Func<HttpContext, ValueTask<Caller>> AuthenticateAsync);

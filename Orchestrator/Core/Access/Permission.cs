@@ -2,7 +2,7 @@ namespace Orchestrator.Core.Access;
 
 /// <summary>A verb on a kind of resource. Every route requires exactly one permission.</summary>
 /// <param name="Kind">singular, in lower case: <c>service</c>, <c>join-token</c></param>
-internal sealed record Permission(Verb Verb, string Kind)
+public sealed record Permission(Verb Verb, string Kind)
 {
     public static IEnumerable<Permission> Each(Verb verb, params string[] kinds) =>
         kinds.Select(kind => new Permission(verb, kind));
@@ -10,7 +10,7 @@ internal sealed record Permission(Verb Verb, string Kind)
     public override string ToString() => $"{Verb.ToString().ToLowerInvariant()} {Kind}";
 }
 
-internal enum Verb
+public enum Verb
 {
     Read,
     Create,

@@ -4,7 +4,7 @@ using static Orchestrator.Core.Access.Verb;
 namespace Orchestrator.Core.Access;
 
 /// <summary>The permissions that a role can contain. Those of nodes, webhooks and metrics are not among them.</summary>
-internal static class PermissionCatalog
+public static class PermissionCatalog
 {
     /// <summary>Each gives a service control of its node. See <see cref="Verb.Use"/>.</summary>
     public static readonly ImmutableArray<string> HostKinds =

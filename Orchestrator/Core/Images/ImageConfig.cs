@@ -27,7 +27,7 @@ public sealed record ImageConfig(ReadOnlyMemory<byte> Bytes, ImagePlatform Platf
             if (layers.Length > MaxLayers || !layers.All(ImageName.IsDigest))
                 throw new InvalidDataException($"an image must list at most {MaxLayers} layers, each by its digest");
             return new ImageConfig(
-                bytes, new ImagePlatform(Word(root, "architecture"), Word(root, "os"), Word(root, "variant")), layers);
+                bytes, new ImagePlatform(Token(root, "architecture"), Token(root, "os"), Token(root, "variant")), layers);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
@@ -35,7 +35,7 @@ public sealed record ImageConfig(ReadOnlyMemory<byte> Bytes, ImagePlatform Platf
         }
     }
 
-    private static string Word(JsonElement root, string key)
+    private static string Token(JsonElement root, string key)
     {
         var token = root.TryGetProperty(key, out var value) ? value.GetString() ?? "" : "";
         return token.Length <= 32 && token.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-')

@@ -80,7 +80,7 @@ public sealed record ImageName
         var colon = tagged.LastIndexOf(':');
         var hasTag = colon > tagged.LastIndexOf('/');
         var (name, tag) = hasTag ? (tagged[..colon], tagged[(colon + 1)..]) : (tagged, "");
-        var (registry, path) = Locate(name);
+        var (registry, path) = SplitRegistry(name);
         var hasValidParts = IsPath(path) && (!hasTag || IsTag(tag)) && (at < 0 || IsDigest(digest));
         var isImageId = IsDigest(tagged);
         if (!hasValidParts || isImageId || (registry != DockerHub && !IsRegistry(registry)))
@@ -90,7 +90,7 @@ public sealed record ImageName
     }
 
     /// <summary>It has a digest, or is an image ID.</summary>
-    public static bool IsFixed(string text) => text.Contains('@', StringComparison.Ordinal) || IsDigest(text);
+    public static bool IsImmutable(string text) => text.Contains('@', StringComparison.Ordinal) || IsDigest(text);
 
     /// <summary>A host with an optional port.</summary>
     public static bool IsRegistry(string text) =>
@@ -107,7 +107,7 @@ public sealed record ImageName
     }
 
     /// <summary>The first component is a host if it is localhost or has a dot, colon or uppercase letter.</summary>
-    private static (string Registry, string Path) Locate(string name)
+    private static (string Registry, string Path) SplitRegistry(string name)
     {
         var slash = name.IndexOf('/');
         var first = slash < 0 ? "" : name[..slash];

@@ -6,18 +6,18 @@ namespace Orchestrator.Core.Images;
 /// Registries that may use plain HTTP or an untrusted certificate. As in Docker, these are the loopback addresses,
 /// which cannot be eavesdropped on, and the hosts that the administrator configures.
 /// </summary>
-/// <param name="named"><c>HOST</c>, <c>HOST:PORT</c> (the port is ignored) or <c>10.0.0.0/8</c></param>
-public sealed class InsecureRegistries(params ImmutableArray<string> named)
+/// <param name="entries"><c>HOST</c>, <c>HOST:PORT</c> (the port is ignored) or <c>10.0.0.0/8</c></param>
+public sealed class InsecureRegistries(params ImmutableArray<string> entries)
 {
-    private readonly ImmutableArray<IPNetwork> _networks = [.. named.Where(IsNetwork).Select(IPNetwork.Parse)];
+    private readonly ImmutableArray<IPNetwork> _networks = [.. entries.Where(IsNetwork).Select(IPNetwork.Parse)];
 
     private readonly ImmutableArray<string> _hosts =
-        [.. named.Where(name => !IsNetwork(name)).Select(name => new Uri($"https://{name}/").Host)];
+        [.. entries.Where(name => !IsNetwork(name)).Select(name => new Uri($"https://{name}/").Host)];
 
     public static bool IsNetwork(string text) => text.Contains('/') && IPNetwork.TryParse(text, out _);
 
     /// <param name="host">without a port</param>
-    public bool Has(string host) =>
+    public bool Contains(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || _hosts.Contains(host, StringComparer.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host.Trim('[', ']'), out var address)

@@ -35,11 +35,11 @@ public sealed record PeerImage(ServiceId Service, string Image)
     public KeyValuePair<string, string> ToLabel() => new($"{RequestPrefix}{Service.Value} {Image}", "true");
 
     /// <summary>The copy's tag, one of the <see cref="PrivateImages"/>. A loaded image cannot have a digest.</summary>
-    /// <param name="space">the stored name of the service's namespace</param>
-    public string NameInEngine(string space)
+    /// <param name="ns">the stored name of the service's namespace</param>
+    public string NameInEngine(string ns)
     {
         var repository = PrivateImages.RepositoryOf(Image).Split('/')[^1];
-        var name = EngineNames.Of(Namespaces.FromStored(space), repository);
+        var name = EngineNames.Of(Namespaces.FromStored(ns), repository);
         return $"{name}{TagPrefix}{Service.Value}-{Image[^DigestDigits..]}";
     }
 }

@@ -8,16 +8,16 @@ namespace Orchestrator.Core.Images;
 /// </summary>
 public static class PrivateImages
 {
-    /// <param name="space">the namespace's name as users see it, also for the default namespace</param>
+    /// <param name="ns">the namespace's name as users see it, also for the default namespace</param>
     /// <param name="image">without a digest</param>
     /// <returns><c>name:tag</c></returns>
-    public static string NameOf(string space, string image)
+    public static string NameOf(string ns, string image)
     {
         var names = ImageName.NamesOf(image);
-        if (OwnerOf(image) == space)
+        if (OwnerOf(image) == ns)
             return names[^1];
         var flat = names[0].Replace("/", "__", StringComparison.Ordinal).Replace(':', '-').ToLowerInvariant();
-        return EngineNames.Of(space, flat) + names[^1][names[0].Length..];
+        return EngineNames.Of(ns, flat) + names[^1][names[0].Length..];
     }
 
     /// <returns>the name of the namespace as users see it; null if the image belongs to none</returns>

@@ -7,9 +7,9 @@ using System.Text.Json;
 namespace Orchestrator.Core.Images;
 
 /// <summary>Queries image registries directly, without an engine.</summary>
-/// <param name="network">creates the HTTP handler; called on the first request</param>
+/// <param name="createHandler">creates the HTTP handler; called on the first request</param>
 /// <param name="insecure">all other registries require TLS</param>
-public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureRegistries insecure, TimeProvider time)
+public sealed class RegistryClient(Func<HttpMessageHandler> createHandler, InsecureRegistries insecure, TimeProvider time)
     : IDisposable
 {
     private const int MaxResolved = 256;
@@ -20,31 +20,31 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
 
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Lazy<HttpMessageInvoker> _http = new(() => new HttpMessageInvoker(network()));
+    private readonly Lazy<HttpMessageInvoker> _http = new(() => new HttpMessageInvoker(createHandler()));
 
     /// <summary>The manifests that <see cref="FindAsync"/> has read, by <see cref="KeyOf"/>.</summary>
     private readonly ConcurrentDictionary<string, Resolved> _resolved = new(StringComparer.Ordinal);
 
     public RegistryClient(InsecureRegistries insecure, TimeProvider time)
-        : this(() => OpenNetwork(insecure), insecure, time)
+        : this(() => CreateHandler(insecure), insecure, time)
     {
     }
 
     /// <param name="credentials">null for anonymous access</param>
     /// <exception cref="RegistryException">no response, access denied, or no such image</exception>
     public Task<RegistryImage> FindAsync(ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
-        GuardAsync(image.Registry, async limited =>
+        GuardAsync(image.Registry, async token =>
         {
             var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
             // Docker Hub's rate limit counts each GET of a manifest, but no HEAD. The HEAD also proves access.
-            var head = await client.HeadAsync($"{image.Path}/manifests/{image.Reference}", limited);
+            var head = await client.HeadAsync($"{image.Path}/manifests/{image.Reference}", token);
             if (head is null || (image.Digest.Length > 0 && image.Digest != head.Digest))
-                return await DownloadAsync(client, image, limited);
+                return await DownloadAsync(client, image, token);
             if (_resolved.GetValueOrDefault(KeyOf(image, head.Digest))?.Image is { } known)
                 return known;
             try
             {
-                return await DownloadAsync(client, image, limited);
+                return await DownloadAsync(client, image, token);
             }
             catch (RegistryException e) when (e.Status == (int)HttpStatusCode.TooManyRequests)
             {
@@ -59,29 +59,29 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
     /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>
     public Task<ImmutableArray<string>> FindVolumesAsync(
         ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
-        GuardAsync(image.Registry, async limited =>
+        GuardAsync(image.Registry, async token =>
         {
             if (_resolved.GetValueOrDefault(KeyOf(image, image.Digest))?.Manifest is not { } manifest)
                 return [];
             var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
             if (manifest.FirstImage is { Length: > 0 } digest)
             {
-                var response = await client.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.Types, limited);
+                var response = await client.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.Types, token);
                 manifest = ImageManifest.Read(response.Body, response.Type);
             }
             if (manifest.Config.Length == 0)
                 return [];
-            var config = await client.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
+            var config = await client.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], token);
             return ImageManifest.ReadVolumes(config.Body);
         }, ct);
 
     /// <summary>Verifies the credentials with the registry.</summary>
     /// <exception cref="RegistryException">the registry rejects them or does not respond</exception>
     public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
-        GuardAsync(registry, async limited =>
+        GuardAsync(registry, async token =>
         {
             var client = new RegistrySession(_http.Value, insecure, registry, credentials);
-            return await client.GetAsync("", [], limited);
+            return await client.GetAsync("", [], token);
         }, ct);
 
     public void Dispose()
@@ -142,7 +142,7 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
         return $"{algorithm}:{Convert.ToHexStringLower(hash)}";
     }
 
-    internal static SocketsHttpHandler OpenNetwork(InsecureRegistries insecure) => new()
+    internal static SocketsHttpHandler CreateHandler(InsecureRegistries insecure) => new()
     {
         Proxy = new EnvProxy(HttpClient.DefaultProxy),
         ConnectTimeout = DialTimeout,
@@ -151,7 +151,7 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
         SslOptions = new SslClientAuthenticationOptions
         {
             RemoteCertificateValidationCallback = (stream, _, _, errors) => errors == SslPolicyErrors.None
-                || (stream is SslStream { TargetHostName: var host } && insecure.Has(host)),
+                || (stream is SslStream { TargetHostName: var host } && insecure.Contains(host)),
         },
     };
 

@@ -94,4 +94,4 @@ public sealed class RegistryCredentials
 
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(RegistryCredentials))]
-internal sealed partial class CredentialsJson : JsonSerializerContext;
+public sealed partial class CredentialsJson : JsonSerializerContext;

@@ -17,5 +17,5 @@ public readonly record struct ImagePlatform(string Architecture, string Os, stri
     /// The architecture that nodes must have. As in Docker, null (any) for 32-bit ARM, because its variants differ and
     /// 64-bit hosts can run it.
     /// </summary>
-    public string? Condition => Architecture == "arm" ? null : Architecture;
+    public string? NodeArchitecture => Architecture == "arm" ? null : Architecture;
 }

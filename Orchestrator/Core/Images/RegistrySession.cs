@@ -78,7 +78,7 @@ internal sealed class RegistrySession(
                 _base = address;
                 return response;
             }
-            catch (HttpRequestException e) when (insecure.Has(address.Host)
+            catch (HttpRequestException e) when (insecure.Contains(address.Host)
                 && e.HttpRequestError is HttpRequestError.SecureConnectionError or HttpRequestError.ConnectionError)
             {
                 _base = new Uri($"http://{host}/v2/");
@@ -99,7 +99,7 @@ internal sealed class RegistrySession(
 
     private async Task<string> TokenAsync(Challenge challenge, Uri realm, CancellationToken ct)
     {
-        if (realm.Scheme != Uri.UriSchemeHttps && !insecure.Has(realm.Host))
+        if (realm.Scheme != Uri.UriSchemeHttps && !insecure.Contains(realm.Host))
             throw new RegistryException(0, $"the registry {registry} uses {realm.GetLeftPart(UriPartial.Path)} as its "
                 + "token server: credentials are not sent without TLS");
         if (realm.IsLoopback && !_base!.IsLoopback)

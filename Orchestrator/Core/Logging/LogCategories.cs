@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.Core.Logging;
 
 /// <summary>Users filter logs by category, so a category stays the same when its code is moved or renamed.</summary>
-internal static class LogCategories
+public static class LogCategories
 {
     public const string Prefix = "Orchestrator.";
 

@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Logging;
 /// <summary>The daemon's log levels, overall and per area. They can be changed at run time.</summary>
 public sealed class LogLevels
 {
-    public const string Usual = "info";
+    public const string Default = "info";
 
     /// <summary>The area of the underlying web server.</summary>
     private const string Http = "http";
@@ -23,32 +23,32 @@ public sealed class LogLevels
 
     private static readonly ImmutableArray<KeyValuePair<string, LogLevel>> Names =
     [
-        new("trace", LogLevel.Trace), new("debug", LogLevel.Debug), new(Usual, LogLevel.Information),
+        new("trace", LogLevel.Trace), new("debug", LogLevel.Debug), new(Default, LogLevel.Information),
         new("warning", LogLevel.Warning), new("error", LogLevel.Error),
     ];
 
-    private volatile Choice _choice;
+    private volatile Levels _levels;
 
     /// <inheritdoc cref="Set"/>
-    public LogLevels(string text = Usual) => _choice = Read(text);
+    public LogLevels(string text = Default) => _levels = Read(text);
 
     /// <param name="text">an overall level, per-area levels, or both: <c>warning,agents=debug</c>; omitted levels are
     /// reset to the default</param>
     /// <exception cref="FormatException">unknown level or area</exception>
-    public void Set(string text) => _choice = Read(text);
+    public void Set(string text) => _levels = Read(text);
 
     /// <summary>In the format that <see cref="Set"/> accepts.</summary>
-    public override string ToString() => string.Join(',', _choice.ByArea
-        .Select(area => $"{area.Key}={NameOf(area.Value)}").Prepend(NameOf(_choice.All)));
+    public override string ToString() => string.Join(',', _levels.ByArea
+        .Select(area => $"{area.Key}={NameOf(area.Value)}").Prepend(NameOf(_levels.All)));
 
     public bool Allows(string? category, LogLevel level)
     {
-        var choice = _choice;
+        var levels = _levels;
         var area = AreaOf(category);
-        if (!choice.ByArea.IsEmpty && choice.ByArea.TryGetValue(area, out var areaLevel))
+        if (!levels.ByArea.IsEmpty && levels.ByArea.TryGetValue(area, out var areaLevel))
             return level >= areaLevel;
         // The web server's per-request logs are only useful to its developers.
-        return level >= choice.All && (area != Http || level >= LogLevel.Warning);
+        return level >= levels.All && (area != Http || level >= LogLevel.Warning);
     }
 
     private static string AreaOf(string? category)
@@ -67,14 +67,14 @@ public sealed class LogLevels
         return "";
     }
 
-    private static Choice Read(string text)
+    private static Levels Read(string text)
     {
-        var choice = new Choice(LogLevel.Information, ImmutableSortedDictionary<string, LogLevel>.Empty);
+        var levels = new Levels(LogLevel.Information, ImmutableSortedDictionary<string, LogLevel>.Empty);
         foreach (var part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-            choice = part.Split('=', 2, StringSplitOptions.TrimEntries) is [var area, var level]
-                ? choice with { ByArea = choice.ByArea.SetItem(KnownArea(area), LevelOf(level)) }
-                : choice with { All = LevelOf(part) };
-        return choice;
+            levels = part.Split('=', 2, StringSplitOptions.TrimEntries) is [var area, var level]
+                ? levels with { ByArea = levels.ByArea.SetItem(KnownArea(area), LevelOf(level)) }
+                : levels with { All = LevelOf(part) };
+        return levels;
     }
 
     private static string KnownArea(string text) =>
@@ -86,7 +86,7 @@ public sealed class LogLevels
     {
         var levelName = text.ToLower(CultureInfo.InvariantCulture) switch
         {
-            "information" => Usual,
+            "information" => Default,
             "warn" => "warning",
             var other => other,
         };
@@ -99,5 +99,5 @@ public sealed class LogLevels
 
     private static string NameOf(LogLevel level) => Names.First(known => known.Value == level).Key;
 
-    private sealed record Choice(LogLevel All, ImmutableSortedDictionary<string, LogLevel> ByArea);
+    private sealed record Levels(LogLevel All, ImmutableSortedDictionary<string, LogLevel> ByArea);
 }

@@ -55,7 +55,7 @@ public static class Defaults
     public const string ApiServerName = "swarmnet-api";
 
     /// <summary>The web UI's TCP port, on loopback unless another address is set.</summary>
-    public const int PagePort = 2378;
+    public const int WebUiPort = 2378;
 
     /// <summary>UDP, between all nodes.</summary>
     public const int DataPort = 4789;

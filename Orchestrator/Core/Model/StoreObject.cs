@@ -12,7 +12,7 @@ namespace Orchestrator.Core.Model;
 [Union(6, typeof(AttachedContainer))]
 [Union(7, typeof(Secret))]
 [Union(8, typeof(Config))]
-[Union(9, typeof(PageToken))]
+[Union(9, typeof(WebUiToken))]
 [Union(10, typeof(Hook))]
 [Union(11, typeof(ServiceHook))]
 [Union(12, typeof(Volume))]

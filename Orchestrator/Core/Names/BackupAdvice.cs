@@ -13,15 +13,15 @@ public sealed record BackupAdvice(string Volume, string Location, string Passwor
 
     public bool HasCertificates { get; init; }
 
-    public string Removed() => $"volume {Volume} will no longer be backed up. {Access()}";
+    public string Removed() => $"volume {Volume} will no longer be backed up. {SnapshotHint()}";
 
     /// <returns>null if the policy still opens the earlier snapshots</returns>
     public string? MovedTo(string location, string passwordSecret) =>
         (Location, PasswordSecret) == (location, passwordSecret)
             ? null
-            : $"volume {Volume} gets another backup repository or password secret. {Access()}";
+            : $"volume {Volume} gets another backup repository or password secret. {SnapshotHint()}";
 
-    private string Access()
+    private string SnapshotHint()
     {
         (string Flag, string? Value)[] flags =
         [

@@ -10,6 +10,6 @@ public static class ClusterDomain
     /// <summary><c>NAME.NAMESPACE</c> of the DNS server, which proxies have in their resolver setting.</summary>
     public const string DnsServer = "kube-dns.kube-system";
 
-    /// <param name="space">the namespace's name as stored</param>
-    public static string FullName(string name, string space) => $"{name}.{Namespaces.FromStored(space)}.svc.{Zone}";
+    /// <param name="ns">the namespace's name as stored</param>
+    public static string FullName(string name, string ns) => $"{name}.{Namespaces.FromStored(ns)}.svc.{Zone}";
 }

@@ -69,7 +69,7 @@ public static class LabelNames
     /// The networks to connect before the container starts, as JSON. Present if the engine could not attach them at
     /// creation.
     /// </summary>
-    public const string Joins = "swarmnet.joins";
+    public const string PendingNetworks = "swarmnet.joins";
 
     /// <summary>Present if the container's log is raw, which the engine's container list does not show.</summary>
     public const string Tty = "swarmnet.tty";
@@ -86,7 +86,7 @@ public static class LabelNames
     public static ImmutableArray<string> Generated { get; } =
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
-        ClusterId, TaskId, NetworkId, VolumeId, Joins, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
+        ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
         Namespace, Service, Member, MemoryPressure, Inert, VolumeDiskPressure,
     ];
 }

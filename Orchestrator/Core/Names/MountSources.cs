@@ -3,7 +3,7 @@ using System.Collections.Frozen;
 namespace Orchestrator.Core.Names;
 
 /// <summary>Compares the sources of mounts: volume names, and host paths, which begin with a slash. Pure.</summary>
-internal static class MountSources
+public static class MountSources
 {
     /// <summary>Agents mount these to reach the host, and do not own the data of the services below them.</summary>
     private static readonly FrozenSet<string> SystemDirectories = FrozenSet.Create(

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Names;
 /// The names of project paths (<c>./data</c>, <c>./../data</c>, <c>~/data</c>), which are the same in every checkout,
 /// and of the volumes and secrets that represent them. Changing the encoding would orphan existing data. Pure.
 /// </summary>
-internal static class PathNames
+public static class PathNames
 {
     public const string Project = "./.";
 

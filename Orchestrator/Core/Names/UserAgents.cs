@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Names;
 public static class UserAgents
 {
     /// <summary>Sent with POST requests since version 0.4.</summary>
-    public const string Own = "swarmnet";
+    public const string Swarmnet = "swarmnet";
 
     public static bool IsDocker(string? header) =>
         header?.StartsWith("Docker-Client/", StringComparison.Ordinal) == true;

@@ -38,7 +38,7 @@ public static class ActivationOptions
         Conflict = spec => Unused(HoldLimit!, spec),
     };
 
-    internal static ServiceOption[] All => [Idle, HoldTimeout, HoldLimit];
+    public static ServiceOption[] All => [Idle, HoldTimeout, HoldLimit];
 
     /// <summary>Version 0.2 stored the label unchecked, so it counts only if the proxy can wake the service.</summary>
     public static bool ScalesToZero(ServiceSpec spec) =>

@@ -36,7 +36,7 @@ public static class AutoscaleOptions
     public static AutoscalePolicy? Of(ServiceSpec spec) =>
         spec.Mode.Kind == ModeKind.Replicated ? Policy.Of(spec) : null;
 
-    public static ulong MostAtOnce(ServiceSpec spec) => (ulong?)Of(spec)?.Max ?? spec.Mode.AtOnce;
+    public static ulong MaxConcurrency(ServiceSpec spec) => (ulong?)Of(spec)?.Max ?? spec.Mode.Concurrency;
 
     /// <summary>
     /// What a percentage refers to, in cores or bytes: a task's reservation, else its limit, else one core. It is 0 for

@@ -57,14 +57,14 @@ public static class AutoscaleSyntax
 
     private static AutoscalePolicy Read(ILookup<string, string> fields)
     {
-        var max = Count("max", fields["max"].FirstOrDefault() ?? throw Expected("a maximum, such as max=20"), 1);
-        var min = Count("min", fields["min"].FirstOrDefault() ?? "1", 0);
+        var max = ParseCount("max", fields["max"].FirstOrDefault() ?? throw Expected("a maximum, such as max=20"), 1);
+        var min = ParseCount("min", fields["min"].FirstOrDefault() ?? "1", 0);
         if (min > max)
             throw Expected("min to be at most max");
         ImmutableArray<MetricTarget> targets =
         [
             .. Enum.GetValues<AutoscaleMetric>()
-                .SelectMany(metric => fields[KeyOf(metric)].Select(value => Target(metric, value))),
+                .SelectMany(metric => fields[KeyOf(metric)].Select(value => ParseTarget(metric, value))),
         ];
         // Scaling between 0 and 1 depends only on incoming requests, and a fixed count needs no target.
         if (targets.IsEmpty && max > Math.Max(min, 1))
@@ -82,17 +82,17 @@ public static class AutoscaleSyntax
         return new(min, max, targets)
         {
             Predicts = predicts,
-            Up = Rules(fields, "up", ScalingRules.DefaultUp),
-            Down = Rules(fields, "down", ScalingRules.DefaultDown),
+            Up = ParseRules(fields, "up", ScalingRules.DefaultUp),
+            Down = ParseRules(fields, "down", ScalingRules.DefaultDown),
         };
     }
 
-    private static MetricTarget Target(AutoscaleMetric metric, string text)
+    private static MetricTarget ParseTarget(AutoscaleMetric metric, string text)
     {
         var isPercent = text.EndsWith('%') && metric is (AutoscaleMetric.Cpu or AutoscaleMetric.Memory);
         var isSize = metric == AutoscaleMetric.Memory && !isPercent;
         var digits = isPercent ? text[..^1] : text;
-        var value = isSize ? Bytes(digits) : Number(digits);
+        var value = isSize ? ParseBytes(digits) : ParseNumber(digits);
         var minimum = isSize ? Mebibyte : 1e-6;
         return value >= minimum ? new(metric, value, isPercent) : throw Expected(metric switch
         {
@@ -102,13 +102,13 @@ public static class AutoscaleSyntax
         });
     }
 
-    private static ScalingRules Rules(ILookup<string, string> fields, string direction, ScalingRules defaults)
+    private static ScalingRules ParseRules(ILookup<string, string> fields, string direction, ScalingRules defaults)
     {
         var (window, rate, select) = ($"{direction}-window", $"{direction}-rate", $"{direction}-select");
         var tolerances = fields[$"{direction}-tolerance"].Concat(fields["tolerance"]).Select(Tolerance).ToArray();
         return new(
             fields[window].FirstOrDefault() is { } text ? Window(window, text) : defaults.Window,
-            fields.Contains(rate) ? [.. fields[rate].Select(value => Rate(rate, value))] : defaults.Rates)
+            fields.Contains(rate) ? [.. fields[rate].Select(value => ParseRate(rate, value))] : defaults.Rates)
         {
             Select = fields[select].FirstOrDefault() switch
             {
@@ -128,42 +128,42 @@ public static class AutoscaleSyntax
 
     private static double Tolerance(string text)
     {
-        var percent = text.EndsWith('%') ? Number(text[..^1]) : double.NaN;
+        var percent = text.EndsWith('%') ? ParseNumber(text[..^1]) : double.NaN;
         return percent < 100 ? percent / 100 : throw Expected("a tolerance to be a percentage below 100, such as 10%");
     }
 
-    private static ScalingRate Rate(string key, string text)
+    private static ScalingRate ParseRate(string key, string text)
     {
         if (text.Split('/') is [var amount, var period])
         {
             var isPercent = amount.EndsWith('%');
-            var count = Integer(isPercent ? amount[..^1] : amount);
+            var count = ParseInteger(isPercent ? amount[..^1] : amount);
             if (count > 0 && DurationSyntax.TryParse(period, out var time) && time.TotalSeconds is >= 1 and <= 1800)
                 return new(count, isPercent, time);
         }
         throw Expected($"{key} to be replicas or a percentage per 1s to 30m, such as 4/15s or 50%/1m");
     }
 
-    private static int Count(string key, string text, int minimum)
+    private static int ParseCount(string key, string text, int minimum)
     {
-        var count = Integer(text);
+        var count = ParseInteger(text);
         return count >= minimum ? count : throw Expected($"{key} to be an integer from {minimum} to {MaxReplicas}");
     }
 
     /// <returns>-1 if the text is invalid</returns>
-    private static int Integer(string text) =>
+    private static int ParseInteger(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count <= MaxReplicas
             ? count
             : -1;
 
     /// <returns>NaN if the text is invalid</returns>
-    private static double Number(string text) =>
+    private static double ParseNumber(string text) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
         && number is >= 0 and <= 1e18
             ? number
             : double.NaN;
 
-    private static double Bytes(string text)
+    private static double ParseBytes(string text)
     {
         try
         {

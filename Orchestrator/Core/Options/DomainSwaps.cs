@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Options;
 /// Services that exchange domains would deadlock. A depth-first search finds each cycle. One service of the cycle first
 /// parks its routes: it moves them to an unused path, which keeps its hosts, certificates and networks valid. Pure.
 /// </summary>
-internal static class DomainSwaps
+public static class DomainSwaps
 {
     private const string ParkingPath = "/.swarmnet-moving";
 
@@ -25,7 +25,7 @@ internal static class DomainSwaps
         {
             if (isFinished.TryAdd(update.Name, false))
             {
-                foreach (var owner in RoutesOf(update.Wanted).SelectMany(route => owners[route]))
+                foreach (var owner in RoutesOf(update.Desired).SelectMany(route => owners[route]))
                     if (owner.Name != update.Name)
                         Visit(owner);
                 isFinished[update.Name] = true;
@@ -40,7 +40,7 @@ internal static class DomainSwaps
 
     private static string ParkedLabel(Update update)
     {
-        var kept = RoutesOf(update.Wanted).ToHashSet();
+        var kept = RoutesOf(update.Desired).ToHashSet();
         return string.Join(',',
             from route in GatewayOptions.Domains.Read(update.Stored)
             let name = GatewayOptions.NameOf(route)
@@ -48,5 +48,5 @@ internal static class DomainSwaps
     }
 
     /// <summary>The labels of a service before and after a deployment.</summary>
-    public sealed record Update(string Name, Labels? Stored, Labels? Wanted);
+    public sealed record Update(string Name, Labels? Stored, Labels? Desired);
 }

@@ -11,14 +11,14 @@ public static class GatewayRules
     public static bool UsesProxy(ServiceSpec spec) =>
         GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec);
 
-    public static bool Owns(string label) =>
+    public static bool IsProxyOption(string label) =>
         (label.StartsWith("swarmnet.domain", StringComparison.Ordinal)
             || label.StartsWith("swarmnet.http.", StringComparison.Ordinal))
         && ServiceOptions.Find(label) is not null;
 
     /// <summary>Also includes the options for canary traffic, which need a domain or a mesh port.</summary>
     public static bool DependsOnProxy(string label) =>
-        Owns(label) || CanaryOptions.All.Any(option => option.Label == label);
+        IsProxyOption(label) || CanaryOptions.All.Any(option => option.Label == label);
 
     /// <returns>an error for each option of <see cref="DependsOnProxy"/> whose value is invalid</returns>
     public static IEnumerable<string> InvalidLabels(IReadOnlyDictionary<string, string> labels) => labels
@@ -29,7 +29,7 @@ public static class GatewayRules
     /// <returns>the first error, or null</returns>
     public static string? Problem(ServiceSpec spec)
     {
-        if (!spec.Labels.Keys.Any(Owns))
+        if (!spec.Labels.Keys.Any(IsProxyOption))
             return null;
         var (hasDomain, hasPort) = (GatewayOptions.Domains.IsSet(spec), HttpOptions.Ports.IsSet(spec));
         if (!hasDomain && Unused(spec, GatewayOptions.All, "--domain") is { } withoutDomain)

@@ -24,7 +24,7 @@ public sealed record HostDeviceMapping(string Source, string Target, string Perm
             [var source, ['/', ..] target, var permissions] => new(source, target, permissions),
             _ => null,
         };
-        if (device is not { Permissions.Length: > 0 } || !DevicePath.Is(device.Source))
+        if (device is not { Permissions.Length: > 0 } || !DevicePath.IsValid(device.Source))
             return null;
         var hasValidPermissions = device.Permissions.Intersect(AllPermissions).Count() == device.Permissions.Length;
         return hasValidPermissions && !text.Any(c => c == ',' || char.IsControl(c)) ? device : null;

@@ -12,7 +12,7 @@ public static partial class HtpasswdFile
         string text;
         try
         {
-            text = SavedText.Decode(data);
+            text = TextFile.Decode(data);
         }
         catch (FormatException)
         {

@@ -53,15 +53,15 @@ public static class LabelWarnings
         labels.Keys.Where(label => label.StartsWith(LabelNames.Prefix, StringComparison.OrdinalIgnoreCase)
             && !LabelNames.Generated.Contains(label));
 
-    private static string Warning(string place, string label, IEnumerable<string> known)
+    private static string Warning(string scope, string label, IEnumerable<string> known)
     {
         var owner = ServiceLabels.Contains(label) ? "service label (--label, or deploy.labels in a Compose file)"
             : ClusterLabels.Contains(label) ? "cluster label"
             : LabelNames.OfNode.Contains(label) ? "node label"
             : null;
         return owner is not null
-            ? $"{place} label {label} has no effect: set it as a {owner}"
-            : $"unknown {place} label {label} has no effect"
+            ? $"{scope} label {label} has no effect: set it as a {owner}"
+            : $"unknown {scope} label {label} has no effect"
                 + (Nearest(label, known) is { } name ? $". Did you mean {LabelNames.Prefix}{name}?" : "");
     }
 

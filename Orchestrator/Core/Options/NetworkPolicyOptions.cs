@@ -33,7 +33,7 @@ public sealed record CallerName(string? Namespace, string Service, int Port)
         var caller = parts[0].Split('/') switch
         {
             [var service] => new CallerName(null, service, port),
-            [var space, var service] when Namespaces.IsValid(space) => new CallerName(space, service, port),
+            [var ns, var service] when Namespaces.IsValid(ns) => new CallerName(ns, service, port),
             _ => null,
         };
         return caller is not null && IsName(caller.Service) && (parts.Length == 1 || (port > 0 && !caller.IsNone))
@@ -77,7 +77,7 @@ public static class NetworkPolicyOptions
 
     public static readonly ServiceOption<long> BandwidthOut = Bandwidth("out", "send");
 
-    internal static ServiceOption[] All => [AllowFrom, BandwidthIn, BandwidthOut];
+    public static ServiceOption[] All => [AllowFrom, BandwidthIn, BandwidthOut];
 
     /// <summary>The policy that the labels alone determine: its allow-list is still empty.</summary>
     /// <returns>null if the labels set no policy</returns>

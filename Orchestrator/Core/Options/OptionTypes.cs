@@ -70,16 +70,16 @@ public static class OptionTypes
     public static int ParsePort(string text) => ParseNumber(text, NumberStyles.None, 1, ushort.MaxValue).Value;
 
     public static OptionType<T> Choice<T>(
-        (string Word, T Value)[] choices, StringComparison comparison = StringComparison.Ordinal)
+        (string Name, T Value)[] choices, StringComparison comparison = StringComparison.Ordinal)
     {
-        var words = Array.ConvertAll(choices, choice => choice.Word);
-        var expected = $"{string.Join(", ", words[..^1])} or {words[^1]}";
-        return new(string.Join('|', words), Parse) { Choices = [.. words] };
+        var names = Array.ConvertAll(choices, choice => choice.Name);
+        var expected = $"{string.Join(", ", names[..^1])} or {names[^1]}";
+        return new(string.Join('|', names), Parse) { Choices = [.. names] };
 
         ParsedValue<T> Parse(string text)
         {
-            foreach (var (word, value) in choices)
-                if (word.Equals(text, comparison))
+            foreach (var (name, value) in choices)
+                if (name.Equals(text, comparison))
                     return new(value);
             return new(default!, expected);
         }

@@ -30,6 +30,6 @@ public static class PerContainerOptions
     /// <summary>The service's labels as they apply to an init container or sidecar.</summary>
     public static ImmutableSortedDictionary<string, string> LabelsOf(
         ImmutableSortedDictionary<string, string> serviceLabels, PodContainer member) => serviceLabels
-        .RemoveRange(serviceLabels.Keys.Where(label => Contains(label) || ServiceOptions.Primary.Owns(label)))
+        .RemoveRange(serviceLabels.Keys.Where(label => Contains(label) || ServiceOptions.Primary.HasLabel(label)))
         .SetItems(member.Options);
 }

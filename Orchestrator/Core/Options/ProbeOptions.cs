@@ -89,15 +89,15 @@ public sealed class ProbeOptions
 
     public ImmutableArray<ServiceOption> All { get; }
 
-    public static bool IsProbeLabel(string label) => ServiceOptions.Readiness.Owns(label)
-        || ServiceOptions.Liveness.Owns(label) || ServiceOptions.Startup.Owns(label)
-        || ServiceOptions.Primary.Owns(label);
+    public static bool IsProbeLabel(string label) => ServiceOptions.Readiness.HasLabel(label)
+        || ServiceOptions.Liveness.HasLabel(label) || ServiceOptions.Startup.HasLabel(label)
+        || ServiceOptions.Primary.HasLabel(label);
 
     /// <summary>A container with these options is not ready until a probe has succeeded.</summary>
     public static bool DelaysReadiness(IReadOnlyDictionary<string, string> labels) =>
         ServiceOptions.Readiness.Read(labels) is not null || ServiceOptions.Startup.Read(labels) is not null;
 
-    public bool Owns(string label) => label.StartsWith(Prefix, StringComparison.Ordinal);
+    public bool HasLabel(string label) => label.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <returns>null if the service does not have this probe</returns>
     public TaskProbe? Read(IReadOnlyDictionary<string, string> labels)
@@ -128,7 +128,7 @@ public sealed class ProbeOptions
         if (this == ServiceOptions.Primary && spec.Mode.IsJob)
             return $"labels {Prefix}*: a role probe requires mode replicated or global";
         var labels = All.Select(option => option.Label).ToArray();
-        if (spec.Labels.Keys.Where(Owns).Except(labels).FirstOrDefault() is { } unknown)
+        if (spec.Labels.Keys.Where(HasLabel).Except(labels).FirstOrDefault() is { } unknown)
             return $"label {unknown}: unknown probe setting: expected one of "
                 + string.Join(", ", labels.Select(label => label[Prefix.Length..]));
         // Not part of the type, because a shorter period in a stored spec still applies.

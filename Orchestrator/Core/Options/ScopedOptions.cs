@@ -83,7 +83,7 @@ public static class ScopedOptions
             .Any(path => LabelsAt(spec, host, path).ContainsKey(option.Label));
 
     /// <summary>The service's own value, which may be the default, and then those for single routes.</summary>
-    internal static IEnumerable<T> ValuesOf<T>(IReadOnlyDictionary<string, string> labels, ServiceOption<T> option)
+    public static IEnumerable<T> ValuesOf<T>(IReadOnlyDictionary<string, string> labels, ServiceOption<T> option)
     {
         yield return option.Read(labels);
         foreach (var item in RouteOptions.Scoped.Read(labels))

@@ -10,7 +10,7 @@ public static class SecurityFeatures
     {
         if (spec.Template.Container.Profiles is not null || ServiceOptions.AppArmorProfile.Of(spec).Length > 0)
             return "seccomp, AppArmor and SELinux settings";
-        if (NodeAllowances.RequiredBy(spec.Labels) != AgentAbilities.None)
+        if (HostAccessSetting.RequiredBy(spec.Labels) != AgentAbilities.None)
             return "privileged tasks, devices and host PID";
         if (ServiceOptions.ServiceAccount.Of(spec).Length > 0)
             return "service accounts";

@@ -104,7 +104,7 @@ public static class ServiceOptions
         ReplacesTasks = true,
         RequiredFormat = Formats.Lifecycle,
         RequiredAbility = AgentAbilities.ProbesAndFencing,
-        Conflict = Exclusiveness.Conflict,
+        Conflict = ExclusiveServices.Conflict,
     });
 
     public static readonly ServiceOption<bool> VolumeFailover = Add<bool>(new(
@@ -340,7 +340,7 @@ public static class ServiceOptions
                 ?? TargetOf(Primary, label);
 
     private static ServiceOption<string?>? TargetOf(ProbeOptions probe, string label) =>
-        probe.Owns(label) ? probe.Targets[0] : null;
+        probe.HasLabel(label) ? probe.Targets[0] : null;
 
     private static OptionType<string> Name(Func<string, bool> isValid, string expected) =>
         new("name", text => isValid(text) ? new(text) : new("", expected)) { Empty = "" };

@@ -4,7 +4,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>For a context outside of the daemon: every plugin is unavailable.</summary>
-internal sealed class NoPlugins : IPlugins
+public sealed class NoPlugins : IPlugins
 {
     private const string Reason = "this process runs no plugins";
 

@@ -12,7 +12,7 @@ internal sealed class PluginConnection(string socket, PluginRedaction redaction,
     private const int MaxConcurrentCalls = 32;
     private const int MaxProbeBytes = 64 * 1024;
 
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(10);
 
     private readonly HttpClient _calls = ClientOf(socket, time);
 
@@ -40,7 +40,7 @@ internal sealed class PluginConnection(string socket, PluginRedaction redaction,
             catch (IOException e) when (
                 e.InnerException is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError })
             {
-                await Task.Delay(RetryPause * 3, time, ct);
+                await Task.Delay(RetryDelay * 3, time, ct);
             }
         }
     }
@@ -93,7 +93,7 @@ internal sealed class PluginConnection(string socket, PluginRedaction redaction,
         {
             using var document = JsonDocument.Parse(response.Body);
             if (document.RootElement.GetProperty("message").GetString() is { Length: > 0 } message)
-                return redaction.Clean(message, MaxErrorLength);
+                return redaction.Redact(message, MaxErrorLength);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
@@ -134,7 +134,7 @@ internal sealed class PluginConnection(string socket, PluginRedaction redaction,
                 socket.Dispose();
                 throw;
             }
-            await Task.Delay(RetryPause, time, ct);
+            await Task.Delay(RetryDelay, time, ct);
         }
     }
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Plugins;
 
 /// <summary>Reads the installed plugins. Nothing is cached, so files may change while the daemon runs.</summary>
 [SupportedOSPlatform("linux")]
-internal sealed class PluginDirectory(string root)
+public sealed class PluginDirectory(string root)
 {
     public const int MaxPlugins = 64;
 
@@ -43,7 +43,7 @@ internal sealed class PluginDirectory(string root)
             if (FileCalls.Stat(path, followsLink: true) is null)
                 return Unusable(PluginPhase.Missing, $"{path} does not exist");
             TrustedFiles.RequireTree(FolderOf(name));
-            var manifest = PluginManifestReader.Read(ReadStart(path, PluginManifestReader.MaxBytes + 1));
+            var manifest = PluginManifestReader.Read(ReadPrefix(path, PluginManifestReader.MaxBytes + 1));
             if (manifest.Name != name)
                 throw new FormatException($"name: \"{manifest.Name}\" differs from the folder's name \"{name}\"");
             RequireProgram(ProgramOf(manifest));
@@ -61,12 +61,12 @@ internal sealed class PluginDirectory(string root)
 
     /// <summary>Changes when the manifest or the program is replaced.</summary>
     /// <returns>empty while they cannot be read</returns>
-    public string StampOf(PluginManifest manifest)
+    public string FingerprintOf(PluginManifest manifest)
     {
         try
         {
             var program = new FileInfo(TrustedFiles.Resolve(ProgramOf(manifest)));
-            var text = ReadStart(Path.Combine(FolderOf(manifest.Name), ManifestFile), PluginManifestReader.MaxBytes);
+            var text = ReadPrefix(Path.Combine(FolderOf(manifest.Name), ManifestFile), PluginManifestReader.MaxBytes);
             return $"{program.FullName} {program.Length} {program.LastWriteTimeUtc:O} {Convert.ToBase64String(text)}";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -78,7 +78,7 @@ internal sealed class PluginDirectory(string root)
     /// <summary>Unchecked, a byte order mark or CRLF would be reported as a syntax error or a missing file.</summary>
     private static void RequireProgram(string path)
     {
-        var start = ReadStart(path, 256).AsSpan();
+        var start = ReadPrefix(path, 256).AsSpan();
         if (!File.GetUnixFileMode(path).HasFlag(UnixFileMode.UserExecute))
             throw new IOException($"{path} is not executable: run chmod +x on it");
         if (start is [0xEF, 0xBB, 0xBF, ..] or [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..])
@@ -88,7 +88,7 @@ internal sealed class PluginDirectory(string root)
             throw new IOException($"{path} has Windows line endings (CRLF): save it with LF");
     }
 
-    private static byte[] ReadStart(string path, int limit)
+    private static byte[] ReadPrefix(string path, int limit)
     {
         // Opening a named pipe would block.
         if (FileCalls.Stat(path, followsLink: true) is not { Kind: PathKind.File })

@@ -11,7 +11,7 @@ namespace Orchestrator.Core.Plugins;
 /// calls and disposal wait for a plugin.
 /// </summary>
 [SupportedOSPlatform("linux")]
-internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILogger log) : IPlugins, IAsyncDisposable
+public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILogger log) : IPlugins, IAsyncDisposable
 {
     private readonly PluginDirectory _directory = new(options.PluginDirectory);
     private readonly Lock _lock = new();
@@ -96,7 +96,7 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
     }
 
     public Task<PluginResponse> CallAsync(PluginRecord plugin, PluginCall request, CancellationToken ct) =>
-        WithinLimitAsync(plugin, request, async timeout =>
+        WithTimeoutAsync(plugin, request, async timeout =>
         {
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
             while (true)
@@ -147,16 +147,16 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
 
     private void Reconcile()
     {
-        var (old, wanted) = (_current, _isDisposed ? [] : _replicated ?? _assigned);
-        var outdated = old.Runners.RemoveAll(runner => wanted.Any(
+        var (old, desired) = (_current, _isDisposed ? [] : _replicated ?? _assigned);
+        var outdated = old.Runners.RemoveAll(runner => desired.Any(
             plugin => plugin.Name == runner.Record.Name && plugin.Meta.Version == runner.Record.Meta.Version));
-        if (outdated.IsEmpty && wanted.Length == old.Runners.Length)
+        if (outdated.IsEmpty && desired.Length == old.Runners.Length)
             return;
         foreach (var runner in outdated)
             _stops[runner.Record.Name] = StopAsync(runner);
         _current = new RunnerSet(
         [
-            .. wanted.Select(plugin => old.Find(plugin.Name) is { } kept && !outdated.Contains(kept)
+            .. desired.Select(plugin => old.Find(plugin.Name) is { } kept && !outdated.Contains(kept)
                 ? kept
                 : new PluginRunner(
                     plugin, options, time, log,
@@ -167,7 +167,7 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
 
     private static Task StopAsync(PluginRunner runner) => runner.DisposeAsync().AsTask();
 
-    private async Task<PluginResponse> WithinLimitAsync(
+    private async Task<PluginResponse> WithTimeoutAsync(
         PluginRecord plugin, PluginCall request, Func<CancellationToken, Task<PluginResponse>> call,
         CancellationToken ct)
     {
@@ -193,7 +193,7 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
 
     private sealed class LocalPlugin(PluginHost host, PluginRunner runner) : ILocalPlugin
     {
-        public Task<PluginResponse> CallAsync(PluginCall request, CancellationToken ct) => host.WithinLimitAsync(
+        public Task<PluginResponse> CallAsync(PluginCall request, CancellationToken ct) => host.WithTimeoutAsync(
             runner.Record, request,
             async timeout => await runner.CallAsync(request, timeout, ct) ?? throw new IOException("it was stopped"),
             ct);

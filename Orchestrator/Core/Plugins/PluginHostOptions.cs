@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Plugins;
 
-internal sealed record PluginHostOptions(string PluginDirectory, string SocketDirectory, string Hostname)
+public sealed record PluginHostOptions(string PluginDirectory, string SocketDirectory, string Hostname)
 {
     /// <summary>From the start of the process to its response to the first request.</summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(15);

@@ -25,7 +25,7 @@ internal static class PluginManifestReader
         try
         {
             using var document = JsonDocument.Parse(
-                SavedText.Decode(bytes),
+                TextFile.Decode(bytes),
                 new JsonDocumentOptions
                 {
                     CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true,

@@ -45,7 +45,7 @@ internal sealed partial class PluginOutput(string plugin, TimeProvider time, ILo
         ReportDropped();
         return Clean(last);
 
-        string Clean(string text) => redaction.Clean(text, MaxLineLength, isCut: text.Length == BufferLength);
+        string Clean(string text) => redaction.Redact(text, MaxLineLength, isTruncated: text.Length == BufferLength);
 
         void EndLine()
         {

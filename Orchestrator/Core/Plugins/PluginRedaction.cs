@@ -3,7 +3,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>Prepares a plugin's text for logs and errors: one short line without secret settings. Pure.</summary>
-internal sealed class PluginRedaction(PluginManifest manifest, PluginRecord record)
+public sealed class PluginRedaction(PluginManifest manifest, PluginRecord record)
 {
     /// <summary>Long secrets are matched in pieces, so that one is also found in a line that was cut.</summary>
     private const int PieceLength = 128;
@@ -22,12 +22,12 @@ internal sealed class PluginRedaction(PluginManifest manifest, PluginRecord reco
            select new string(piece),
     ];
 
-    /// <param name="isCut">the text may end within a secret</param>
-    public string Clean(string text, int maxLength, bool isCut = false)
+    /// <param name="isTruncated">the text may end within a secret</param>
+    public string Redact(string text, int maxLength, bool isTruncated = false)
     {
         foreach (var piece in _pieces)
             text = text.Replace(piece, "***", StringComparison.Ordinal);
-        var length = Math.Clamp(text.Length - (isCut ? PieceLength : 0), 0, maxLength);
+        var length = Math.Clamp(text.Length - (isTruncated ? PieceLength : 0), 0, maxLength);
         return string.Concat(text.Take(length).Select(c => char.IsControl(c) ? ' ' : c)).TrimEnd()
             + (length < text.Length ? "…" : "");
     }

@@ -83,10 +83,10 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         await launch.After.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (!ct.IsCancellationRequested)
         {
-            var pause = _options.ProbeInterval;
+            var delay = _options.ProbeInterval;
             try
             {
-                pause = await AttemptAsync(launch.Socket, ct);
+                delay = await AttemptAsync(launch.Socket, ct);
             }
             catch (OperationCanceledException) when (ct.IsCancellationRequested)
             {
@@ -94,10 +94,10 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             }
             catch (Exception e)
             {
-                LogDefect(_log, Record.Name, e);
+                LogInternalError(_log, Record.Name, e);
                 Publish(PluginPhase.Failed, "internal error: see the daemon's log");
             }
-            await Task.Delay(pause, _time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(delay, _time, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         Publish(PluginPhase.Installed, "");
         LogStopped(_log, Record.Name);
@@ -131,7 +131,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         }
         if (failure is null)
             return TimeSpan.Zero;
-        var delay = _options.Restarts.Delay(++_failures, chance: 0);
+        var delay = _options.Restarts.Delay(++_failures, random: 0);
         Publish(PluginPhase.Failed, failure);
         LogFailed(_log, Record.Name, failure, delay.TotalSeconds);
         return delay;
@@ -148,14 +148,14 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     /// <returns>why the run ended; null if the plugin's files were replaced</returns>
     private async Task<string?> RunProcessAsync(PluginManifest manifest, string socket, CancellationToken ct)
     {
-        var (stamp, redaction) = (_directory.StampOf(manifest), new PluginRedaction(manifest, Record));
+        var (fingerprint, redaction) = (_directory.FingerprintOf(manifest), new PluginRedaction(manifest, Record));
         using var connection = new PluginConnection(socket, redaction, _time);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var reading = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
         using var process = new PluginProcess(
             [_directory.ProgramOf(manifest), .. manifest.Command[1..]], _directory.FolderOf(Record.Name), socket);
         var output = _output.CopyAsync(process.Output, redaction, reading.Token);
-        var watch = WatchAsync(manifest, stamp, connection, watching.Token);
+        var watch = WatchAsync(manifest, fingerprint, connection, watching.Token);
         await Task.WhenAny(watch, process.Exited);
         await watching.CancelAsync();
         await ((Task)watch).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -171,13 +171,13 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         ct.ThrowIfCancellationRequested();
         return hasExited
             ? $"it exited with code {process.ExitCode}"
-                + (lastLine.Length > 0 ? $": {redaction.Clean(lastLine, PluginConnection.MaxErrorLength)}" : "")
+                + (lastLine.Length > 0 ? $": {redaction.Redact(lastLine, PluginConnection.MaxErrorLength)}" : "")
             : await watch;
     }
 
     /// <inheritdoc cref="RunProcessAsync"/>
     private async Task<string?> WatchAsync(
-        PluginManifest manifest, string stamp, PluginConnection connection, CancellationToken ct)
+        PluginManifest manifest, string fingerprint, PluginConnection connection, CancellationToken ct)
     {
         var body = StartRequestOf(manifest);
         if (await CheckAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct) is { } startError)
@@ -193,12 +193,12 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             failedProbes = problem is null ? 0 : failedProbes + 1;
             if (failedProbes == PluginSession.MaxFailures)
                 return $"it failed {failedProbes} consecutive health probes: {problem}";
-            if (session.Hangs)
+            if (session.IsHung)
                 return $"it let {PluginSession.MaxFailures} consecutive calls time out";
             if (_time.GetElapsedTime(started) >= _options.StableAfter)
                 (_failures, lastFailure) = (0, "");
             // Incomplete or removed files do not restart the running process.
-            var replacement = _directory.StampOf(manifest) == stamp ? null : Inspect();
+            var replacement = _directory.FingerprintOf(manifest) == fingerprint ? null : Inspect();
             if (replacement is { Phase: PluginPhase.Installed })
             {
                 Publish(PluginPhase.Starting, "");
@@ -266,7 +266,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private static partial void LogUnusable(ILogger logger, string plugin, string reason);
 
     [LoggerMessage(LogLevel.Error, "the supervision of plugin {Plugin} failed")]
-    private static partial void LogDefect(ILogger logger, string plugin, Exception exception);
+    private static partial void LogInternalError(ILogger logger, string plugin, Exception exception);
 
     /// <param name="Socket">the name of the socket's file</param>
     /// <param name="After">the stop of the previous runner, so that two processes of a plugin never overlap</param>

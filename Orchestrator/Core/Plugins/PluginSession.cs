@@ -10,7 +10,7 @@ internal sealed class PluginSession(PluginConnection connection)
     private volatile string _error = "";
 
     /// <summary>A plugin with a stuck worker thread may still pass its health probe.</summary>
-    public bool Hangs => Volatile.Read(ref _timeouts) >= MaxFailures;
+    public bool IsHung => Volatile.Read(ref _timeouts) >= MaxFailures;
 
     /// <summary>Empty if the last call had a usable response.</summary>
     public string Error => _error;

@@ -3,7 +3,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>Compares the values of settings with a manifest. Pure.</summary>
-internal static class PluginSettings
+public static class PluginSettings
 {
     /// <summary>
     /// The values with the manifest's defaults. Undeclared values stay, so that a setting of the plugin's next version

@@ -4,7 +4,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>Posts to one route of a sink plugin, and logs only the start and the end of an outage.</summary>
-internal sealed partial class SinkCaller(IPlugins plugins, PluginRecord plugin, string route, ILogger log)
+public sealed partial class SinkCaller(IPlugins plugins, PluginRecord plugin, string route, ILogger log)
 {
     private bool _isFailing;
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Core.Plugins;
 /// loop that fails is logged and restarted: a sink never stops the daemon.
 /// </summary>
 /// <param name="feed">runs until it is cancelled</param>
-internal sealed partial class SinkLoops(
+public sealed partial class SinkLoops(
     IPlugins plugins, ExtensionPoints point, Func<PluginRecord, CancellationToken, Task> feed, TimeProvider clock,
     ILogger log)
 {

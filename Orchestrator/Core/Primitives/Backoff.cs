@@ -9,11 +9,11 @@ public readonly record struct Backoff(TimeSpan First, TimeSpan Cap, double Jitte
     private const int MaxDoublings = 30;
 
     /// <param name="failures">consecutive failures so far, 1 or more</param>
-    /// <param name="chance">a random number in [0, 1)</param>
-    public TimeSpan Delay(int failures, double chance)
+    /// <param name="random">a random number in [0, 1)</param>
+    public TimeSpan Delay(int failures, double random)
     {
         Invariant.Require(failures >= 1, "backoff counts failures from 1");
         var full = Math.Min(First.Ticks * Math.Pow(2, Math.Min(failures - 1, MaxDoublings)), Cap.Ticks);
-        return TimeSpan.FromTicks((long)(full * (1 - (Jitter * chance))));
+        return TimeSpan.FromTicks((long)(full * (1 - (Jitter * random))));
     }
 }

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Orchestrator.Core.Primitives;
 
-internal static class DecimalText
+public static class DecimalText
 {
     public static SearchValues<char> Characters { get; } = SearchValues.Create("0123456789.");
 }

@@ -19,12 +19,12 @@ public static class DurationSyntax
             return 0;
         if (text.StartsWith('-'))
             throw new FormatException("a duration cannot be negative");
-        var rest = text.AsSpan(text.StartsWith('+') ? 1 : 0);
-        if (rest.IsEmpty)
+        var remaining = text.AsSpan(text.StartsWith('+') ? 1 : 0);
+        if (remaining.IsEmpty)
             throw new FormatException($"the duration is empty: {Example}");
         decimal total = 0;
-        while (!rest.IsEmpty)
-            total += TakePart(ref rest, text);
+        while (!remaining.IsEmpty)
+            total += TakePart(ref remaining, text);
         return total <= long.MaxValue ? (long)total : throw TooLong();
     }
 
@@ -44,19 +44,19 @@ public static class DurationSyntax
         }
     }
 
-    private static decimal TakePart(ref ReadOnlySpan<char> rest, string text)
+    private static decimal TakePart(ref ReadOnlySpan<char> remaining, string text)
     {
-        var digits = rest.IndexOfAnyExcept(DecimalText.Characters);
+        var digits = remaining.IndexOfAnyExcept(DecimalText.Characters);
         if (digits < 0)
             throw new FormatException($"\"{text}\" lacks a unit (ns, us, ms, s, m, h): {Example}");
         if (!decimal.TryParse(
-            rest[..digits], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+            remaining[..digits], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
             || number > long.MaxValue)
             throw new FormatException($"\"{text}\" is not a duration: {Example}");
-        rest = rest[digits..];
-        var length = rest.IndexOfAny(DecimalText.Characters);
-        var unit = length < 0 ? rest : rest[..length];
-        rest = rest[unit.Length..];
+        remaining = remaining[digits..];
+        var length = remaining.IndexOfAny(DecimalText.Characters);
+        var unit = length < 0 ? remaining : remaining[..length];
+        remaining = remaining[unit.Length..];
         var factor = NanosecondsOf(unit.ToString());
         return number <= (decimal)long.MaxValue / factor ? number * factor : throw TooLong();
     }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>Filters as Docker defines them: each key has a list of accepted values.</summary>
-internal class FilterSet
+public class FilterSet
 {
     protected Dictionary<string, List<string>> Values { get; } = new(StringComparer.Ordinal);
 

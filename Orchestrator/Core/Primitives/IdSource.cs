@@ -39,15 +39,15 @@ public sealed class IdSource(Action<Span<byte>> fill)
         for (var end = length; end > 0;)
         {
             // Each long division yields ten digits.
-            var rest = 0UL;
+            var remainder = 0UL;
             foreach (ref var part in number.AsSpan())
             {
-                rest = (rest << 8) | part;
-                part = (byte)(rest / TenDigits);
-                rest %= TenDigits;
+                remainder = (remainder << 8) | part;
+                part = (byte)(remainder / TenDigits);
+                remainder %= TenDigits;
             }
-            for (var i = 0; i < 10 && end > 0; i++, rest /= 36)
-                text[--end] = Digits[(int)(rest % 36)];
+            for (var i = 0; i < 10 && end > 0; i++, remainder /= 36)
+                text[--end] = Digits[(int)(remainder % 36)];
         }
         return new string(text);
     }

@@ -26,13 +26,13 @@ public static class Instruments
 
     private static readonly Meter ProcessMeter = new(MeterName);
 
-    public static Histogram<double> Seconds(string name, string help) =>
+    public static Histogram<double> DurationHistogram(string name, string help) =>
         ProcessMeter.CreateHistogram(name, unit: null, help, tags: null, DurationBuckets);
 
     public static Counter<long> Count(string name, string help) => ProcessMeter.CreateCounter<long>(name, null, help);
 
     /// <summary>A gauge that callers increment and decrement.</summary>
-    public static UpDownCounter<long> Present(string name, string help) =>
+    public static UpDownCounter<long> Gauge(string name, string help) =>
         ProcessMeter.CreateUpDownCounter<long>(name, null, help);
 
     public static KeyValuePair<string, object?> Label(string name, string value) => new(name, value);

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Primitives;
 
-internal static class Semaphores
+public static class Semaphores
 {
     /// <summary>Waits for the semaphore. Disposing the result releases it.</summary>
     public static async ValueTask<Permit> AcquireAsync(this SemaphoreSlim semaphore, CancellationToken ct)

@@ -3,7 +3,7 @@ using System.Threading.Channels;
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>Wakes a single waiting loop. Multiple signals coalesce into one wake-up.</summary>
-internal sealed class Signal(TimeProvider clock)
+public sealed class Signal(TimeProvider clock)
 {
     private readonly Channel<bool> _channel = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
@@ -20,7 +20,7 @@ internal sealed class Signal(TimeProvider clock)
             return;
         // Not a cancellation, because an exception costs more than a whole step of an idle loop.
         using var timer = clock.CreateTimer(
-            static signal => ((Signal)signal!).Set(), this, LongWait.Capped(timeout), Timeout.InfiniteTimeSpan);
+            static signal => ((Signal)signal!).Set(), this, LongDelay.Capped(timeout), Timeout.InfiniteTimeSpan);
         await _channel.Reader.ReadAsync(ct);
     }
 }

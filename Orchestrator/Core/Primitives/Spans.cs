@@ -14,7 +14,7 @@ public static class Spans
 
     /// <summary>Starts a server span for a request, as a child of the client's span.</summary>
     /// <param name="parent">the client's <c>traceparent</c>; if null or invalid, a new trace starts</param>
-    public static Activity? Answer(string name, string? parent)
+    public static Activity? StartServer(string name, string? parent)
     {
         // Detach from the web server's activity: neither it nor its children are collected.
         Activity.Current = null;

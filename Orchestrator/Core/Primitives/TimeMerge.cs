@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Primitives;
 /// </summary>
 /// <param name="maxWait">the maximum total wait for one source</param>
 /// <param name="newFrom">items from this time on are new; null when not following, so all items are sorted</param>
-internal sealed class TimeMerge<T>(
+public sealed class TimeMerge<T>(
     Func<T, DateTimeOffset> timeOf, TimeSpan maxWait, DateTimeOffset? newFrom, TimeProvider clock)
 {
     /// <summary>The number of new items buffered while older ones are read.</summary>
@@ -41,7 +41,7 @@ internal sealed class TimeMerge<T>(
                 yield return head.Item;
                 await TakeAsync(head.Source, lifetime.Token);
             }
-            var pumping = _late.Writer.EndWithAsync(PumpAllAsync());
+            var pumping = _late.Writer.CompleteAfterAsync(PumpAllAsync());
             await foreach (var item in _late.Reader.ReadAllAsync(ct))
                 yield return item;
             await pumping;

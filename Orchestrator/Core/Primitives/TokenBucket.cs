@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>Rate-limits requests from untrusted clients: allows a burst, then a steady rate.</summary>
-internal sealed class TokenBucket(int burst, double perSecond, TimeProvider time)
+public sealed class TokenBucket(int burst, double perSecond, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private double _tokens = burst;

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Recovery;
 
 /// <summary>The backup file format: a header (<see cref="BackupKey"/>) followed by encrypted chunks.</summary>
-internal static class BackupFile
+public static class BackupFile
 {
     public static async Task WriteAsync(
         Stream target, ReadOnlyMemory<byte> content, BackupKey key, CancellationToken ct)
@@ -20,10 +20,10 @@ internal static class BackupFile
     }
 
     /// <summary>Returns the content after verifying the whole file.</summary>
-    /// <param name="most">limits the content's size</param>
+    /// <param name="limit">limits the content's size</param>
     /// <exception cref="BackupException">the backup is unusable</exception>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
-        Stream source, string passphrase, int most, CancellationToken ct)
+        Stream source, string passphrase, int limit, CancellationToken ct)
     {
         var header = await ReadUpToAsync(source, BackupKey.HeaderSize, ct);
         using var key = BackupKey.Open(header, passphrase);
@@ -36,22 +36,22 @@ internal static class BackupFile
             var length = BackupFrame.LengthOf(prefix) ?? throw BadChunk(number);
             var sealedBytes = await ReadExactlyAsync(source, length, ct);
             var plaintext = BackupFrame.Open(key, number, isLast, sealedBytes) ?? throw BadChunk(number);
-            if (content.Length + plaintext.Length > most)
-                throw new BackupException(BackupFault.TooLarge, $"the backup contains more than {most >> 20} MiB");
+            if (content.Length + plaintext.Length > limit)
+                throw new BackupException(BackupFault.TooLarge, $"the backup contains more than {limit >> 20} MiB");
             content.Write(plaintext);
         }
         if ((await ReadUpToAsync(source, 1, ct)).Length > 0)
-            throw BackupKey.Changed("there is extra data after its end");
+            throw BackupKey.Corrupted("there is extra data after its end");
         return content.GetBuffer().AsMemory(0, (int)content.Length);
     }
 
     private static BackupException BadChunk(ulong number) =>
-        BackupKey.Changed($"chunk {number + 1} failed the integrity check");
+        BackupKey.Corrupted($"chunk {number + 1} failed the integrity check");
 
     private static async Task<byte[]> ReadExactlyAsync(Stream source, int count, CancellationToken ct)
     {
         var bytes = await ReadUpToAsync(source, count, ct);
-        return bytes.Length == count ? bytes : throw BackupKey.CutShort();
+        return bytes.Length == count ? bytes : throw BackupKey.Truncated();
     }
 
     /// <summary>Returns fewer bytes at the end of the file.</summary>

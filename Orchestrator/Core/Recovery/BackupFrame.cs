@@ -25,7 +25,7 @@ internal static class BackupFrame
         var frame = new byte[PrefixSize + plain.Length + AtRestCipher.TagSize];
         var length = (uint)(frame.Length - PrefixSize);
         BinaryPrimitives.WriteUInt32LittleEndian(frame, isLast ? length | LastChunkFlag : length);
-        key.Cipher.Seal(Nonce(number), plain, frame.AsSpan(PrefixSize), Associated(key, number, isLast));
+        key.Cipher.Seal(Nonce(number), plain, frame.AsSpan(PrefixSize), AssociatedData(key, number, isLast));
         return frame;
     }
 
@@ -43,7 +43,7 @@ internal static class BackupFrame
     public static byte[]? Open(BackupKey key, ulong number, bool isLast, ReadOnlySpan<byte> sealedBytes)
     {
         var plain = new byte[sealedBytes.Length - AtRestCipher.TagSize];
-        return key.Cipher.TryOpen(Nonce(number), sealedBytes, plain, Associated(key, number, isLast)) ? plain : null;
+        return key.Cipher.TryOpen(Nonce(number), sealedBytes, plain, AssociatedData(key, number, isLast)) ? plain : null;
     }
 
     private static byte[] Nonce(ulong number)
@@ -53,7 +53,7 @@ internal static class BackupFrame
         return nonce;
     }
 
-    private static byte[] Associated(BackupKey key, ulong number, bool isLast)
+    private static byte[] AssociatedData(BackupKey key, ulong number, bool isLast)
     {
         var bytes = new byte[BackupKey.HeaderSize + sizeof(ulong) + 1];
         key.Header.Span.CopyTo(bytes);

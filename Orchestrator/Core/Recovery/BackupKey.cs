@@ -11,7 +11,7 @@ namespace Orchestrator.Core.Recovery;
 /// key (8), and the first 16 bytes of the SHA-256 of the preceding fields. The fingerprint distinguishes a wrong
 /// passphrase from a modified file. It does not speed up brute force: each guess still costs all the rounds.
 /// </remarks>
-internal sealed class BackupKey : IDisposable
+public sealed class BackupKey : IDisposable
 {
     public const int HeaderSize = 64;
 
@@ -68,14 +68,14 @@ internal sealed class BackupKey : IDisposable
         if (!header.AsSpan().StartsWith(Magic))
             throw new BackupException(BackupFault.NotABackup, "this is not a backup made by \"swarmnet backup\"");
         if (header.Length < HeaderSize)
-            throw CutShort();
+            throw Truncated();
         var version = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(Magic.Length));
         if (version != Version)
             throw new BackupException(BackupFault.NewerVersion, $"this backup has format {version}, but this version "
                 + $"supports only format {Version}: restore it with the version that created it, or a newer one");
         var rounds = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(RoundsOffset));
         if (!Checksum(header).AsSpan().SequenceEqual(header.AsSpan(ChecksumOffset)) || rounds is 0 or > MaxRounds)
-            throw Changed("its header failed the integrity check");
+            throw Corrupted("its header failed the integrity check");
         var key = Derive(passphrase, header);
         if (BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(FingerprintOffset)) != AtRestCipher.Fingerprint(key))
             throw new BackupException(BackupFault.WrongPassphrase,
@@ -83,10 +83,10 @@ internal sealed class BackupKey : IDisposable
         return new BackupKey(header, key);
     }
 
-    public static BackupException CutShort() => new(BackupFault.CutShort,
+    public static BackupException Truncated() => new(BackupFault.CutShort,
         "the backup is truncated: its end is missing. Copy it again from its source");
 
-    public static BackupException Changed(string reason) => new(BackupFault.Changed,
+    public static BackupException Corrupted(string reason) => new(BackupFault.Changed,
         $"the backup was modified or damaged after it was created: {reason}. Copy it again, or use another backup");
 
     public void Dispose() => Cipher.Dispose();

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Core.Scheduling;
 
 /// <summary>The property by which an affinity selects tasks.</summary>
-internal enum AffinityKey
+public enum AffinityKey
 {
     /// <summary>The name or id of the task's service, or <c>self</c>.</summary>
     Service,
@@ -54,7 +54,7 @@ public sealed class Affinity
         IncludesSelf = Key is AffinityKey.Service or AffinityKey.Stack
             && expression.Values.Any(value => value.Text == Self);
         var positive = WithoutNegation(expression);
-        if (positive is { Operator: ExpressionOperator.AnyOf, Values: [var only] } && ValuePattern.IsPlain(only.Text))
+        if (positive is { Operator: ExpressionOperator.AnyOf, Values: [var only] } && ValuePattern.IsLiteral(only.Text))
             LiteralValue = only.Text;
         _condition = new Condition(positive, value => ValuePattern.Parse(
             expression, Key == AffinityKey.Image ? value with { Text = ImageName.Listed(value.Text) } : value,
@@ -68,21 +68,21 @@ public sealed class Affinity
     public bool IsSoft { get; }
 
     /// <summary>Anti-affinity: satisfied where nothing matches.</summary>
-    internal bool IsNegative { get; }
+    public bool IsNegative { get; }
 
-    internal AffinityKey Key { get; }
+    public AffinityKey Key { get; }
 
     /// <summary>The label key, for <see cref="AffinityKey.Label"/> and <see cref="AffinityKey.Stack"/>.</summary>
-    internal string Label { get; }
+    public string Label { get; }
 
     /// <summary>The values include <c>self</c>: the service or stack of the task being placed.</summary>
-    internal bool IncludesSelf { get; }
+    public bool IncludesSelf { get; }
 
     /// <summary>The value, if the expression has exactly one literal value; otherwise null.</summary>
-    internal string? LiteralValue { get; }
+    public string? LiteralValue { get; }
 
     /// <summary>The topology key: nodes with the same value form one domain. Null: each node is a domain.</summary>
-    internal NodeAttribute? Topology { get; }
+    public NodeAttribute? Topology { get; }
 
     /// <param name="error">the position and cause of the error</param>
     public static bool TryParse(
@@ -103,13 +103,13 @@ public sealed class Affinity
     }
 
     /// <summary>The canonical form, for comparison. Invalid text is only trimmed.</summary>
-    public static string MeaningOf(string text)
+    public static string Canonicalize(string text)
     {
         try
         {
             var (expression, topology) = Split(text);
-            var domain = topology is null ? "" : NodeAttribute.MeaningOf(topology.Key);
-            return $"{expression.Meaning(expression.Key, value => value)}\n@{domain}";
+            var domain = topology is null ? "" : NodeAttribute.CanonicalKey(topology.Key);
+            return $"{expression.ToCanonical(expression.Key, value => value)}\n@{domain}";
         }
         catch (ExpressionException)
         {
@@ -118,7 +118,7 @@ public sealed class Affinity
     }
 
     /// <summary>Whether any of the values matches, ignoring <see cref="IsNegative"/>.</summary>
-    internal bool Names(ReadOnlySpan<string> values) => _condition.Holds(values);
+    public bool MatchesAny(ReadOnlySpan<string> values) => _condition.Matches(values);
 
     private static Expression WithoutNegation(Expression expression) => expression with
     {
@@ -142,7 +142,7 @@ public sealed class Affinity
         var topology = ExpressionParser.IsKey(key) ? NodeAttribute.Find(key) : null;
         if (topology is null)
             throw new ExpressionException(text, text.IndexOf(key, at, StringComparison.Ordinal) + 1,
-                $"unknown key '{key}'; valid keys are {NodeAttribute.Known} (the prefix of an engine label is "
+                $"unknown key '{key}'; valid keys are {NodeAttribute.KnownKeys} (the prefix of an engine label is "
                     + "optional)");
         return (new ExpressionParser(text[..at]).Parse(), topology);
     }

@@ -20,7 +20,7 @@ internal sealed class Condition
     }
 
     /// <param name="values">empty if the key is missing, which satisfies only the negative operators</param>
-    public bool Holds(ReadOnlySpan<string> values)
+    public bool Matches(ReadOnlySpan<string> values)
     {
         if (_operator == ExpressionOperator.Exists)
             return !values.IsEmpty;
@@ -28,11 +28,11 @@ internal sealed class Condition
             return values.IsEmpty;
         var found = false;
         foreach (var value in values)
-            found |= IsMet(value);
+            found |= MatchesValue(value);
         return found != (_operator == ExpressionOperator.NoneOf);
     }
 
-    private bool IsMet(string value)
+    private bool MatchesValue(string value)
     {
         if (!IsComparison(_operator))
             return _patterns.Any(pattern => pattern.Matches(value));

@@ -14,7 +14,7 @@ public sealed class Constraint
         Expression = expression;
         _attribute = NodeAttribute.Find(expression.Key) ?? throw new ExpressionException(
             expression.Text, expression.KeyPosition, $"unknown key '{expression.Key}'; valid keys are "
-                + $"{NodeAttribute.Known} (the prefix of an engine label is optional)");
+                + $"{NodeAttribute.KnownKeys} (the prefix of an engine label is optional)");
         _condition = new Condition(expression, CreatePattern);
     }
 
@@ -24,18 +24,18 @@ public sealed class Constraint
     /// <summary>A soft constraint is ignored when no node satisfies it.</summary>
     public bool IsSoft => Expression.IsSoft;
 
-    internal Expression Expression { get; }
+    public Expression Expression { get; }
 
     /// <summary>Null when the node does not have the attribute.</summary>
     public string? ValueOn(Node node) =>
         Expression.Key == "node" ? _attribute.Alias(node) : _attribute.ValueOf(node);
 
-    public bool Holds(Node node)
+    public bool Matches(Node node)
     {
         var (value, alias) = (_attribute.ValueOf(node), _attribute.Alias(node));
         if (value is null)
-            return _condition.Holds([]);
-        return alias is null ? _condition.Holds([value]) : _condition.Holds([value, alias]);
+            return _condition.Matches([]);
+        return alias is null ? _condition.Matches([value]) : _condition.Matches([value, alias]);
     }
 
     /// <param name="error">the position and cause of the error</param>
@@ -57,14 +57,14 @@ public sealed class Constraint
     }
 
     /// <summary>The canonical form, for comparison. Invalid text is only trimmed.</summary>
-    public static string MeaningOf(string text) => TryParse(text, out var constraint, out _)
-        ? constraint.Expression.Meaning(
-            NodeAttribute.MeaningOf(constraint.Expression.Key), constraint._attribute.CanonicalValue)
+    public static string Canonicalize(string text) => TryParse(text, out var constraint, out _)
+        ? constraint.Expression.ToCanonical(
+            NodeAttribute.CanonicalKey(constraint.Expression.Key), constraint._attribute.CanonicalValue)
         : text.Trim();
 
     private ValuePattern CreatePattern(ExpressionValue value)
     {
-        if (!ValuePattern.IsPlain(value.Text))
+        if (!ValuePattern.IsLiteral(value.Text))
             return ValuePattern.Parse(Expression, value, _attribute.IgnoresCase);
         if (!_attribute.IsAddress)
             return ValuePattern.Parse(

@@ -30,8 +30,8 @@ public sealed record Expression(
     bool IsSoft)
 {
     /// <param name="key">the canonical key</param>
-    internal string Meaning(string key, Func<string, string> meaningOf) => string.Join('\n',
-        [$"{key} {Operator} {IsSoft}", .. Values.Select(value => meaningOf(value.Text)).Order(StringComparer.Ordinal)]);
+    internal string ToCanonical(string key, Func<string, string> canonicalize) => string.Join('\n',
+        [$"{key} {Operator} {IsSoft}", .. Values.Select(value => canonicalize(value.Text)).Order(StringComparer.Ordinal)]);
 }
 
 /// <param name="Position">the value's one-based index in the expression</param>

@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Scheduling;
 /// Parses an expression: <c>key == value</c>, <c>!=</c>, their soft forms <c>==~</c> and <c>!=~</c>, <c>&gt;</c>,
 /// <c>&gt;=</c>, <c>&lt;</c>, <c>&lt;=</c>, <c>in (a, b)</c>, <c>notin (a, b)</c>, <c>exists</c>, <c>!exists</c>.
 /// </summary>
-internal sealed class ExpressionParser(string text)
+public sealed class ExpressionParser(string text)
 {
     public const int MaxLength = 1024;
     private const int MaxValues = 64;
@@ -39,12 +39,12 @@ internal sealed class ExpressionParser(string text)
         var keyPosition = _index + 1;
         var key = ReadKey();
         SkipSpace();
-        var (operation, isWord) = ReadOperator();
-        var isSoft = !isWord && operation is ExpressionOperator.AnyOf or ExpressionOperator.NoneOf && TrySkipTilde();
+        var (operation, isKeyword) = ReadOperator();
+        var isSoft = !isKeyword && operation is ExpressionOperator.AnyOf or ExpressionOperator.NoneOf && TrySkipTilde();
         SkipSpace();
         ImmutableArray<ExpressionValue> values = [];
         if (operation is not (ExpressionOperator.Exists or ExpressionOperator.Absent))
-            values = isWord ? ReadList() : [ReadValue(isSoft)];
+            values = isKeyword ? ReadList() : [ReadValue(isSoft)];
         SkipSpace();
         return IsAtEnd
             ? new Expression(text, key, keyPosition, operation, values, isSoft)
@@ -68,13 +68,13 @@ internal sealed class ExpressionParser(string text)
                 return (operation, false);
         foreach (var (word, operation) in Keywords)
         {
-            if (Follows(word) && IsEndOfWord(_index + word.Length))
+            if (IsAt(word) && IsEndOfWord(_index + word.Length))
             {
                 _index += word.Length;
                 return (operation, true);
             }
         }
-        throw SyntaxError($"expected an operator: {Operators}{(Follows("=") ? "; use == for equality" : "")}");
+        throw SyntaxError($"expected an operator: {Operators}{(IsAt("=") ? "; use == for equality" : "")}");
     }
 
     private ExpressionValue ReadValue(bool isSoft)
@@ -132,13 +132,13 @@ internal sealed class ExpressionParser(string text)
 
     private bool TrySkip(string symbol)
     {
-        if (!Follows(symbol))
+        if (!IsAt(symbol))
             return false;
         _index += symbol.Length;
         return true;
     }
 
-    private bool Follows(string symbol) => string.CompareOrdinal(text, _index, symbol, 0, symbol.Length) == 0;
+    private bool IsAt(string symbol) => string.CompareOrdinal(text, _index, symbol, 0, symbol.Length) == 0;
 
     private bool IsEndOfWord(int index) => index == text.Length || char.IsWhiteSpace(text[index]) || text[index] == '(';
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Core.Scheduling;
 /// Prefixed keys come from Swarm mode and have case-insensitive values. Bare keys come from classic Swarm and are
 /// case-sensitive: <c>node</c>, the four keys derived from the engine, and otherwise the engine label of that name.
 /// </remarks>
-internal sealed class NodeAttribute
+public sealed class NodeAttribute
 {
     private const string NodeLabels = "node.labels.";
     private const string EngineLabels = "engine.labels.";
@@ -18,7 +18,7 @@ internal sealed class NodeAttribute
     /// <summary>The key as the user wrote it.</summary>
     public string Key { get; private set; } = "";
 
-    public const string Known = "node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, "
+    public const string KnownKeys = "node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, "
         + "node.labels.NAME and engine.labels.NAME";
 
     public bool IgnoresCase { get; private init; } = true;
@@ -38,7 +38,7 @@ internal sealed class NodeAttribute
     /// <summary>Null for an unknown key. Keys are case-insensitive, but label names are not.</summary>
     public static NodeAttribute? Find(string key)
     {
-        var attribute = FindUnnamed(key);
+        var attribute = Create(key);
         attribute?.Key = key;
         return attribute;
     }
@@ -51,7 +51,7 @@ internal sealed class NodeAttribute
         key.StartsWith("node.", StringComparison.OrdinalIgnoreCase)
         || key.StartsWith("engine.", StringComparison.OrdinalIgnoreCase);
 
-    public static string MeaningOf(string key)
+    public static string CanonicalKey(string key)
     {
         if (!IsPrefixed(key))
             return key;
@@ -63,13 +63,13 @@ internal sealed class NodeAttribute
 
     public string CanonicalValue(string value)
     {
-        if (IsAddress && ValuePattern.IsPlain(value))
+        if (IsAddress && ValuePattern.IsLiteral(value))
             return IPAddress.TryParse(value, out var address) ? address.ToString() : value;
-        var normalized = ValuePattern.IsPlain(value) ? Normalize(value) : value;
+        var normalized = ValuePattern.IsLiteral(value) ? Normalize(value) : value;
         return IgnoresCase && !ValuePattern.IsRegex(value) ? normalized.ToLowerInvariant() : normalized;
     }
 
-    private static NodeAttribute? FindUnnamed(string key) => key.ToLowerInvariant() switch
+    private static NodeAttribute? Create(string key) => key.ToLowerInvariant() switch
     {
         "node.id" => new(static node => node.Id.Value),
         "node.hostname" => new(static node => node.Description.Hostname),

@@ -3,7 +3,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Scheduling;
 
 /// <summary>Matches platforms, treating the uname and Go names of an architecture as equal.</summary>
-internal static class Platforms
+public static class Platforms
 {
     public static string Normalize(string architecture) => architecture.ToLowerInvariant() switch
     {
@@ -14,16 +14,16 @@ internal static class Platforms
     };
 
     /// <summary>A task without platforms runs on any.</summary>
-    public static bool MatchAny(ImmutableArray<Platform> wanted, Platform actual)
+    public static bool MatchAny(ImmutableArray<Platform> required, Platform actual)
     {
-        foreach (var platform in wanted)
+        foreach (var platform in required)
             if (Match(platform, actual))
                 return true;
-        return wanted.IsEmpty;
+        return required.IsEmpty;
     }
 
     /// <summary>An empty field in the required platform matches everything.</summary>
-    private static bool Match(Platform wanted, Platform actual) =>
-        (wanted.Os.Length == 0 || wanted.Os.Equals(actual.Os, StringComparison.OrdinalIgnoreCase))
-        && (wanted.Architecture.Length == 0 || Normalize(wanted.Architecture) == Normalize(actual.Architecture));
+    private static bool Match(Platform required, Platform actual) =>
+        (required.Os.Length == 0 || required.Os.Equals(actual.Os, StringComparison.OrdinalIgnoreCase))
+        && (required.Architecture.Length == 0 || Normalize(required.Architecture) == Normalize(actual.Architecture));
 }

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Core.Scheduling;
 
 /// <summary>Matches a value: exactly, by glob (<c>*</c>), by <c>/regular expression/</c>, or by IP network.</summary>
-internal abstract class ValuePattern
+public abstract class ValuePattern
 {
     /// <summary>
     /// The timeout per value; matching takes linear time. It is generous because a timeout on a busy host would
@@ -15,7 +15,7 @@ internal abstract class ValuePattern
     public abstract bool Matches(string value);
 
     /// <summary>Neither a glob nor a regular expression.</summary>
-    public static bool IsPlain(string text) => !IsRegex(text) && !text.Contains('*');
+    public static bool IsLiteral(string text) => !IsRegex(text) && !text.Contains('*');
 
     /// <param name="expression">the containing expression, for error messages</param>
     /// <exception cref="ExpressionException">the regular expression is invalid or not linear-time</exception>
@@ -23,8 +23,8 @@ internal abstract class ValuePattern
     {
         var comparison = ignoresCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
         if (IsRegex(value.Text))
-            return new Regular(Compile(expression, value, ignoresCase));
-        return IsPlain(value.Text)
+            return new RegexPattern(Compile(expression, value, ignoresCase));
+        return IsLiteral(value.Text)
             ? new Exact(value.Text, comparison)
             : new Glob(value.Text.Split('*'), comparison);
     }
@@ -88,7 +88,7 @@ internal abstract class ValuePattern
         }
     }
 
-    private sealed class Regular(Regex regex) : ValuePattern
+    private sealed class RegexPattern(Regex regex) : ValuePattern
     {
         public override bool Matches(string value)
         {
@@ -103,10 +103,10 @@ internal abstract class ValuePattern
         }
     }
 
-    private sealed class Address(IPAddress wanted) : ValuePattern
+    private sealed class Address(IPAddress expected) : ValuePattern
     {
         public override bool Matches(string value) =>
-            IPAddress.TryParse(value, out var address) && Unmapped(address).Equals(wanted);
+            IPAddress.TryParse(value, out var address) && Unmapped(address).Equals(expected);
     }
 
     private sealed class Network(IPNetwork network) : ValuePattern

@@ -17,8 +17,8 @@ public sealed class AccessToken
 
     /// <returns>null if the text is malformed</returns>
     public static AccessToken? TryParse(string text) =>
-        text.Split('.') is [var id, var secret] && Base36.IsText(id, IdSource.Length)
-            && Base36.IsText(secret, IdSource.Length)
+        text.Split('.') is [var id, var secret] && Base36.IsValid(id, IdSource.Length)
+            && Base36.IsValid(secret, IdSource.Length)
             ? new AccessToken(id, secret)
             : null;
 
@@ -32,5 +32,5 @@ public sealed class AccessToken
     public byte[] Digest() => SHA256.HashData(Encoding.ASCII.GetBytes(_secret));
 
     /// <summary>Compares the secret's digest with a stored one in constant time.</summary>
-    public bool Fits(ReadOnlyMemory<byte> digest) => CryptographicOperations.FixedTimeEquals(Digest(), digest.Span);
+    public bool Matches(ReadOnlyMemory<byte> digest) => CryptographicOperations.FixedTimeEquals(Digest(), digest.Span);
 }

@@ -6,7 +6,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Security;
 
 /// <summary>The CA of the API's TLS listener. Nodes do not trust it, and it rotates independently of theirs.</summary>
-internal static class ApiAuthority
+public static class ApiAuthority
 {
     private const int LifetimeInYears = 20;
     private const int SigningKeyBytes = 32;

@@ -8,7 +8,7 @@ namespace Orchestrator.Core.Security;
 /// The file's key is HKDF-SHA256 of a long-lived key with the file's random salt of 192 bits, so nonces need to be
 /// unique within one file only. The caller must ensure that.
 /// </remarks>
-internal sealed class AtRestCipher : IDisposable
+public sealed class AtRestCipher : IDisposable
 {
     public const int KeySize = 32;
     public const int SaltSize = 24;

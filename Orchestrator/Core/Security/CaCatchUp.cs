@@ -10,7 +10,7 @@ namespace Orchestrator.Core.Security;
 /// key that the node had before. It does so only for the certificate of the node's latest session. That excludes a
 /// certificate forged with the old CA key after the rotation, but not one that opened a session during the rotation.
 /// </summary>
-internal static class CaCatchUp
+public static class CaCatchUp
 {
     /// <param name="find">returns the node with that id, if there is one</param>
     /// <exception cref="RefusedException">the node's certificate is unknown or has expired</exception>
@@ -47,7 +47,7 @@ internal static class CaCatchUp
         var trusted = identity.RootPems;
         var proven = trusted.ToList();
         foreach (var succession in response.Successions.TakeLast(CaRotations.KeptSuccessions))
-            if (proven.Exists(ca => CertificateAuthority.HasEndorsed(ca, succession)))
+            if (proven.Exists(ca => CertificateAuthority.HasSigned(ca, succession)))
                 proven.Add(succession.CaCertificate);
         if (!response.Roots.All(proven.Contains))
             throw new InvalidDataException("its CA is not a successor of the CA that this node trusts");

@@ -9,19 +9,19 @@ namespace Orchestrator.Core.Security;
 /// The phases of a CA rotation: all nodes trust the new CA, then all get its certificates, then the old CA is dropped.
 /// Down nodes are skipped, and recover with <see cref="CaCatchUp"/>. A succession is a new CA, signed by the old one.
 /// </summary>
-internal static class CaRotations
+public static class CaRotations
 {
     /// <summary>A node can catch up after missing this many rotations.</summary>
     public const int KeptSuccessions = 16;
 
     /// <summary>The old join tokens may have been stolen with the old key.</summary>
-    public const string NoJoins = "the cluster's CA is being rotated, and no host can join until that is complete: "
+    public const string JoinRefusal = "the cluster's CA is being rotated, and no host can join until that is complete: "
         + "then get the new token with `swarmnet join-token`";
 
     /// <summary>No certificate outlives its CA, so the leader replaces the CA this long before it expires.</summary>
     public static readonly TimeSpan RenewalPeriod = TimeSpan.FromDays(30);
 
-    private static readonly TimeSpan SpreadPerNode = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan JitterPerNode = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MinCaLifetime = TimeSpan.FromDays(365);
 
     public static Cluster Begin(Cluster cluster, CertificateAuthority next, IdSource ids)
@@ -36,8 +36,8 @@ internal static class CaRotations
                 WorkerToken = JoinToken.Create(next.Certificate, ids).Reveal(),
                 ManagerToken = JoinToken.Create(next.Certificate, ids).Reveal(),
             },
-            Successions = [.. cluster.Successions.TakeLast(KeptSuccessions - 1), current.Endorse(next.CertificatePem)],
-            TagKey = TagSignature.LastingKey(cluster),
+            Successions = [.. cluster.Successions.TakeLast(KeptSuccessions - 1), current.SignSuccessor(next.CertificatePem)],
+            TagKey = TagSignature.StableKey(cluster),
         };
     }
 
@@ -106,7 +106,7 @@ internal static class CaRotations
         {
             Roots = roots,
             Issuer = cluster.Rotation is { IsIssuing: false } ? "" : PemText.Fingerprint(roots[^1]),
-            Spread = node?.Spec.Role == NodeRole.Manager ? TimeSpan.Zero : SpreadPerNode * nodeCount,
+            Spread = node?.Spec.Role == NodeRole.Manager ? TimeSpan.Zero : JitterPerNode * nodeCount,
         };
     }
 
@@ -151,14 +151,14 @@ internal static class CaRotations
         using var current = CertificateAuthority.ReadCertificate(cluster.CaCertificate);
         if (current.GetPublicKey().AsSpan().SequenceEqual(ca.Certificate.GetPublicKey()))
             throw new InvalidDataException("the cluster's CA already has this key");
-        if (cluster.Successions.Any(former => CertificateAuthority.HasEndorsed(ca.CertificatePem, former)))
+        if (cluster.Successions.Any(former => CertificateAuthority.HasSigned(ca.CertificatePem, former)))
             throw new InvalidDataException("an earlier rotation replaced this key");
         using var key = new KeyAndRequest();
         var id = new string('0', IdSource.Length);
         var peer = new PeerIdentity(new NodeId(id), NodeRole.Manager, new ClusterId(id));
-        using var trial = key.Complete(
+        using var sample = key.Complete(
             ca.Issue(peer, key.RequestPem, now, CertificateAuthority.MinLifetime), ca.CertificatePem);
-        if (CertificateCheck.OfManager(trial.Certificate, ca.Certificate, null, now) is { } problem)
+        if (CertificateCheck.OfManager(sample.Certificate, ca.Certificate, null, now) is { } problem)
             throw problem;
     }
 }

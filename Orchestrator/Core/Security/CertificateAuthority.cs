@@ -108,13 +108,13 @@ public sealed class CertificateAuthority : IDisposable
         return certificate.ExportCertificatePem();
     }
 
-    internal CaSuccession Endorse(string successorPem) => new()
+    internal CaSuccession SignSuccessor(string successorPem) => new()
     {
         CaCertificate = successorPem,
         Signature = Convert.ToBase64String(_key.SignData(SuccessionText(successorPem), HashAlgorithmName.SHA256)),
     };
 
-    internal static bool HasEndorsed(string caPem, CaSuccession succession)
+    internal static bool HasSigned(string caPem, CaSuccession succession)
     {
         using var ca = ReadCertificate(caPem);
         using var key = ca.GetECDsaPublicKey();

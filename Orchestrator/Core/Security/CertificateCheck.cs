@@ -5,19 +5,19 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Core.Security;
 
 /// <summary>Validates a peer's certificate against the trusted CA and the current time.</summary>
-internal static class CertificateCheck
+public static class CertificateCheck
 {
     public const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
     public const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
 
-    private const string SetClocks = "synchronize both clocks, for example with chrony or systemd-timesyncd";
+    private const string ClockAdvice = "synchronize both clocks, for example with chrony or systemd-timesyncd";
 
     /// <summary>Validates a manager's certificate; null if valid.</summary>
     /// <param name="cluster">null when the caller does not know its cluster's id yet</param>
     public static PeerException? OfManager(
         X509Certificate2 leaf, X509Certificate2 ca, ClusterId? cluster, DateTimeOffset now)
     {
-        var problem = OfNode(leaf, ca, cluster, ServerAuthentication) ?? Clock(leaf, ca, now, "the manager");
+        var problem = OfNode(leaf, ca, cluster, ServerAuthentication) ?? OfValidity(leaf, ca, now, "the manager");
         if (problem is not null)
             return problem;
         return PeerIdentity.Of(leaf)!.Role == NodeRole.Manager
@@ -29,7 +29,7 @@ internal static class CertificateCheck
     /// <summary>Validates a node's client certificate; null if valid.</summary>
     public static PeerException? OfClient(
         X509Certificate2 leaf, X509Certificate2 ca, ClusterId cluster, DateTimeOffset now) =>
-        OfNode(leaf, ca, cluster, ClientAuthentication) ?? Clock(leaf, ca, now, "the node");
+        OfNode(leaf, ca, cluster, ClientAuthentication) ?? OfValidity(leaf, ca, now, "the node");
 
     /// <summary>Runs the checks that do not depend on the time.</summary>
     public static PeerException? OfNode(
@@ -81,7 +81,7 @@ internal static class CertificateCheck
         return isValid;
     }
 
-    private static PeerException? Clock(X509Certificate2 leaf, X509Certificate2 ca, DateTimeOffset now, string owner)
+    private static PeerException? OfValidity(X509Certificate2 leaf, X509Certificate2 ca, DateTimeOffset now, string owner)
     {
         var (leafValidity, caValidity) = (Validity.Of(leaf), Validity.Of(ca));
         var period = leafValidity.Contains(now) ? caValidity : leafValidity;
@@ -89,9 +89,9 @@ internal static class CertificateCheck
             return null;
         return new PeerException(PeerProblem.Clock, now < period.NotBefore
             ? $"the clocks of this host and {owner} differ: the time on this host is {Validity.Text(now)}, but the "
-                + $"certificate of {owner} is not valid before {Validity.Text(period.NotBefore)}; {SetClocks}"
+                + $"certificate of {owner} is not valid before {Validity.Text(period.NotBefore)}; {ClockAdvice}"
             : $"the certificate of {owner} expired at {Validity.Text(period.NotAfter)}, and the time on this host is "
                 + $"{Validity.Text(now)}: the clocks of this host and {owner} differ, or the certificate was not "
-                + "renewed in time; " + SetClocks);
+                + "renewed in time; " + ClockAdvice);
     }
 }

@@ -59,5 +59,5 @@ public static class CertificateNames
 
     private static bool TryId(
         SortedDictionary<string, string> parts, string type, [NotNullWhen(true)] out string? id) =>
-        parts.TryGetValue(type, out id) && Base36.IsText(id, IdSource.Length);
+        parts.TryGetValue(type, out id) && Base36.IsValid(id, IdSource.Length);
 }

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Orchestrator.Core.Security;
 
 /// <summary>The extensions and signatures of all certificates. Each CA has its own root, names and lifetimes.</summary>
-internal static class CertificateSigning
+public static class CertificateSigning
 {
     public static CertificateRequest RootRequest(
         string subject, ECDsa key, X509KeyUsageFlags usage = X509KeyUsageFlags.KeyCertSign)

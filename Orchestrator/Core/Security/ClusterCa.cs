@@ -45,11 +45,11 @@ public static class ClusterCa
         }
         catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Conflict)
         {
-            throw new PeerException(PeerProblem.Unreachable, CaRotations.NoJoins, e);
+            throw new PeerException(PeerProblem.Unreachable, CaRotations.JoinRefusal, e);
         }
         catch (HttpRequestException e)
         {
-            throw PeerException.In(e) ?? NotAManager(client.BaseAddress!, e);
+            throw PeerException.FindIn(e) ?? NotAManager(client.BaseAddress!, e);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {

@@ -5,7 +5,7 @@ using System.Text;
 namespace Orchestrator.Core.Security;
 
 /// <summary>The digest of a user's credential, which the cluster stores instead of the credential.</summary>
-internal static class CredentialDigest
+public static class CredentialDigest
 {
     /// <remarks>A certificate is public, so its bytes must never pass as a token: tokens have a text prefix.</remarks>
     public static string Of(X509Certificate2 certificate) =>

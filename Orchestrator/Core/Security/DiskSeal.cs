@@ -41,8 +41,8 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <summary>Whether the Raft log's key must be replaced, because the disk may hold an unencrypted copy.</summary>
     public bool NeedsNewLogKey => _state == State.Enabling;
 
-    /// <summary>Whether <see cref="Follow"/> has nothing to do for that key.</summary>
-    public bool IsAt(string unlockKey)
+    /// <summary>Whether <see cref="ApplyKey"/> has nothing to do for that key.</summary>
+    public bool HasApplied(string unlockKey)
     {
         lock (_lock)
             return _unlockKey == unlockKey && _isConverted;
@@ -89,7 +89,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <summary>Enables, rotates or disables. Repeat the call after an <see cref="IOException"/>.</summary>
     /// <param name="unlockKey">returns the key, or empty to disable; called under the lock, so that of two concurrent
     /// callers the later one applies the newer key</param>
-    public void Follow(Func<string> unlockKey)
+    public void ApplyKey(Func<string> unlockKey)
     {
         lock (_lock)
         {
@@ -123,7 +123,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
         {
             if (!IsLocked)
             {
-                Follow(static () => "");
+                ApplyKey(static () => "");
                 return;
             }
             foreach (var path in files)
@@ -134,16 +134,16 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     }
 
     /// <summary>Encrypts if autolock is on, and calls <paramref name="store"/>. No conversion runs meanwhile.</summary>
-    public void Write(byte[] plain, Action<byte[]> store)
+    public void Write(byte[] plaintext, Action<byte[]> store)
     {
         lock (_lock)
         {
             Invariant.Require(!IsLocked, "a locked host writes no secrets");
-            store(_unlockKey.Length > 0 ? SealedBytes.Seal(_diskKey!, plain) : plain);
+            store(_unlockKey.Length > 0 ? SealedBytes.Seal(_diskKey!, plaintext) : plaintext);
         }
     }
 
-    public void WriteFile(string path, byte[] plain) => Write(plain, stored => DurableFile.Replace(path, stored));
+    public void WriteFile(string path, byte[] plaintext) => Write(plaintext, stored => DurableFile.Replace(path, stored));
 
     /// <param name="read">reads the file; called under the lock, because disabling discards the disk key</param>
     /// <exception cref="InvalidDataException">the file cannot be decrypted</exception>
@@ -183,8 +183,8 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
                 continue;
             var stored = File.ReadAllBytes(path);
             // A damaged file is left for its reader to report.
-            if (SealedBytes.IsSealed(stored) != encrypts && Decrypt(stored) is { } plain)
-                WriteFile(path, plain);
+            if (SealedBytes.IsSealed(stored) != encrypts && Decrypt(stored) is { } plaintext)
+                WriteFile(path, plaintext);
         }
         if (!encrypts)
         {

@@ -5,7 +5,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Security;
 
 /// <summary>Creates the <see cref="InternalCa"/> and signs server certificates with it.</summary>
-internal static class InternalAuthority
+public static class InternalAuthority
 {
     private const int RootYears = 30;
     private const int MaxCommonName = 64;

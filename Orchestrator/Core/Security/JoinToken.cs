@@ -69,8 +69,8 @@ public sealed class JoinToken
             return $"the join token has {text.Length} characters instead of {Length}; copy the whole token";
         var separator = Prefix.Length + DigestLength;
         return text[separator] == '-'
-            && Base36.IsText(text[Prefix.Length..separator], DigestLength)
-            && Base36.IsText(text[(separator + 1)..], SecretLength)
+            && Base36.IsValid(text[Prefix.Length..separator], DigestLength)
+            && Base36.IsValid(text[(separator + 1)..], SecretLength)
                 ? ""
                 : "the join token contains invalid characters (only 0-9 and a-z are allowed); copy the whole token";
     }

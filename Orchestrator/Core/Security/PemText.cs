@@ -5,22 +5,22 @@ using System.Text;
 namespace Orchestrator.Core.Security;
 
 /// <summary>Parses untrusted PEM text from disk, a peer or the store.</summary>
-internal static class PemText
+public static class PemText
 {
     /// <summary>In characters. The cluster's own certificates and requests have fewer than 2,000.</summary>
     public const int MaxLength = 16 * 1024;
 
     private const string P256 = "1.2.840.10045.3.1.7";
 
-    /// <param name="what">describes the input in error messages</param>
+    /// <param name="subject">describes the input in error messages</param>
     /// <exception cref="InvalidDataException">not a certificate</exception>
-    public static X509Certificate2 ReadCertificate(string pem, string what) =>
-        Read(pem, what, text => X509Certificate2.CreateFromPem(text));
+    public static X509Certificate2 ReadCertificate(string pem, string subject) =>
+        Read(pem, subject, text => X509Certificate2.CreateFromPem(text));
 
     /// <exception cref="InvalidDataException">not a private key on P-256</exception>
-    public static ECDsa ReadKey(string pem, string what)
+    public static ECDsa ReadKey(string pem, string subject)
     {
-        var key = Read(pem, what, text =>
+        var key = Read(pem, subject, text =>
         {
             var key = ECDsa.Create();
             key.ImportFromPem(text);
@@ -29,18 +29,18 @@ internal static class PemText
         if (key.ExportParameters(false).Curve.Oid.Value == P256)
             return key;
         key.Dispose();
-        throw new InvalidDataException($"{what} is not an ECDSA key on P-256");
+        throw new InvalidDataException($"{subject} is not an ECDSA key on P-256");
     }
 
     /// <summary>Verifies the signature of a certificate signing request and returns its public key.</summary>
     /// <exception cref="InvalidDataException">not a request, or its key is not on P-256</exception>
     public static PublicKey ReadRequestKey(string pem)
     {
-        const string what = "the certificate request";
-        var request = Read(pem, what, text => CertificateRequest.LoadSigningRequestPem(text, HashAlgorithmName.SHA256));
+        const string subject = "the certificate request";
+        var request = Read(pem, subject, text => CertificateRequest.LoadSigningRequestPem(text, HashAlgorithmName.SHA256));
         using var key = request.PublicKey.GetECDsaPublicKey();
         if (key?.ExportParameters(false).Curve.Oid.Value != P256)
-            throw new InvalidDataException($"{what} has a key that is not ECDSA on P-256");
+            throw new InvalidDataException($"{subject} has a key that is not ECDSA on P-256");
         return request.PublicKey;
     }
 
@@ -60,17 +60,17 @@ internal static class PemText
     public static bool MatchesKey(X509Certificate2 certificate, ECDsa key) =>
         certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
 
-    private static T Read<T>(string pem, string what, Func<string, T> read)
+    private static T Read<T>(string pem, string subject, Func<string, T> read)
     {
         if (pem.Length > MaxLength)
-            throw new InvalidDataException($"{what} is longer than {MaxLength} characters");
+            throw new InvalidDataException($"{subject} is longer than {MaxLength} characters");
         try
         {
             return read(pem);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new InvalidDataException($"{what} cannot be read as PEM: {e.Message}", e);
+            throw new InvalidDataException($"{subject} cannot be read as PEM: {e.Message}", e);
         }
     }
 }

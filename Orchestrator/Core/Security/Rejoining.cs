@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Security;
 /// Lets a worker that cannot connect rejoin as the same node, with its labels and volumes. This requires both the
 /// node's key and a current join token, so an expired certificate alone grants nothing.
 /// </summary>
-internal static class Rejoining
+public static class Rejoining
 {
     public static FormerIdentity Prove(NodeIdentity former, string certificateRequest, bool isRequired)
     {

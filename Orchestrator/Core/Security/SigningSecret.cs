@@ -16,14 +16,14 @@ public static class SigningSecret
     private const int MinKeyBytes = 24;
     private const int MaxKeyBytes = 64;
 
-    public static string New(IdSource ids)
+    public static string Create(IdSource ids)
     {
         Span<byte> key = stackalloc byte[NewKeyBytes];
         ids.Fill(key);
         return Prefix + Convert.ToBase64String(key);
     }
 
-    public static bool IsOne(string text) => KeyOf(text) is { Length: >= MinKeyBytes and <= MaxKeyBytes };
+    public static bool IsValid(string text) => KeyOf(text) is { Length: >= MinKeyBytes and <= MaxKeyBytes };
 
     /// <param name="id">the message id, unchanged across retries</param>
     /// <param name="at">the time of this attempt; receivers reject old timestamps to prevent replay</param>

@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Security;
 /// Proves that a manager assigned a pushed image's tag. Nodes store and report the tags, so without this proof a
 /// compromised worker could claim any tag and have its own image deployed on every node.
 /// </summary>
-internal static class TagSignature
+public static class TagSignature
 {
     private const int Bytes = 16;
 
@@ -32,7 +32,7 @@ internal static class TagSignature
     /// The value of <see cref="Cluster.TagKey"/> that keeps the signatures valid without the CA key. HMAC replaces a
     /// key of more than 64 bytes with its hash (RFC 2104), so both give the same signatures.
     /// </summary>
-    public static string LastingKey(Cluster cluster) => cluster.TagKey.Length > 0
+    public static string StableKey(Cluster cluster) => cluster.TagKey.Length > 0
         ? cluster.TagKey
         : Convert.ToHexStringLower(SHA256.HashData(KeyOf(cluster)));
 

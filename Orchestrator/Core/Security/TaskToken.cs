@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Security;
 /// <summary>
 /// The bearer token of a task with a service account: <c>swarmnet-task_TASK.ACCOUNT.EXPIRY.HMAC</c>. It is not stored.
 /// </summary>
-internal sealed record TaskToken(TaskId Task, string AccountId, DateTimeOffset ExpiresAt)
+public sealed record TaskToken(TaskId Task, string AccountId, DateTimeOffset ExpiresAt)
 {
     public const string Prefix = "swarmnet-task_";
 

@@ -34,7 +34,7 @@ public static class TlsPolicy
         options.RemoteCertificateValidationCallback = (_, presented, _, _) => presented switch
         {
             null => true,
-            X509Certificate2 certificate => Passes(
+            X509Certificate2 certificate => Accepts(
                 CertificateCheck.OfClient(
                     certificate, CertificateCheck.IssuerAmong(certificate, identity.Roots), identity.ClusterId,
                     clock.GetUtcNow()),
@@ -49,7 +49,7 @@ public static class TlsPolicy
     public static SslClientAuthenticationOptions ForClient(
         NodeIdentity identity, TimeProvider clock, Action<PeerException> refused)
     {
-        var options = ForClient(Checked(identity.Roots, identity.ClusterId, clock, refused));
+        var options = ForClient(ManagerValidator(identity.Roots, identity.ClusterId, clock, refused));
         options.ClientCertificateContext = identity.TlsContext;
         options.CertificateChainPolicy = CertificateCheck.PolicyFor(identity.CaCertificate);
         return options;
@@ -59,7 +59,7 @@ public static class TlsPolicy
     public static SslClientAuthenticationOptions ForJoining(
         X509Certificate2 ca, TimeProvider clock, Action<PeerException> refused)
     {
-        var options = ForClient(Checked([ca], null, clock, refused));
+        var options = ForClient(ManagerValidator([ca], null, clock, refused));
         options.CertificateChainPolicy = CertificateCheck.PolicyFor(ca);
         return options;
     }
@@ -83,15 +83,15 @@ public static class TlsPolicy
         RemoteCertificateValidationCallback = check,
     };
 
-    private static RemoteCertificateValidationCallback Checked(
+    private static RemoteCertificateValidationCallback ManagerValidator(
         ImmutableArray<X509Certificate2> roots, ClusterId? cluster, TimeProvider clock,
         Action<PeerException> refused) =>
-        (_, presented, _, _) => presented is X509Certificate2 certificate && Passes(
+        (_, presented, _, _) => presented is X509Certificate2 certificate && Accepts(
             CertificateCheck.OfManager(
                 certificate, CertificateCheck.IssuerAmong(certificate, roots), cluster, clock.GetUtcNow()),
             refused);
 
-    private static bool Passes(PeerException? problem, Action<PeerException> refused)
+    private static bool Accepts(PeerException? problem, Action<PeerException> refused)
     {
         if (problem is not null)
             refused(problem);

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Core.Security;
 
 /// <summary>Docker's format of an unlock key: <c>SWMKEY-1-</c> and 32 bytes in base64 without padding.</summary>
-internal static class UnlockKeys
+public static class UnlockKeys
 {
     private const string Prefix = "SWMKEY-1-";
     private const int EncodedLength = 43;

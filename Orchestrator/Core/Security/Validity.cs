@@ -15,11 +15,11 @@ public readonly record struct Validity(DateTimeOffset NotBefore, DateTimeOffset 
     /// The renewal time, between 50 % and 80 % of the validity period. The jitter spreads out nodes that joined
     /// together, and the remaining time covers a long manager outage.
     /// </summary>
-    /// <param name="chance">a random number in [0, 1), drawn once for each certificate</param>
-    public DateTimeOffset RenewAt(double chance) => NotBefore + ((NotAfter - NotBefore) * (0.5 + (0.3 * chance)));
+    /// <param name="random">a random number in [0, 1), drawn once for each certificate</param>
+    public DateTimeOffset RenewAt(double random) => NotBefore + ((NotAfter - NotBefore) * (0.5 + (0.3 * random)));
 
     public override string ToString() => $"{Text(NotBefore)} to {Text(NotAfter)}";
 
-    internal static string Text(DateTimeOffset time) =>
+    public static string Text(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture);
 }

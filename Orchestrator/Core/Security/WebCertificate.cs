@@ -18,7 +18,7 @@ public sealed partial class WebCertificate : IDisposable
 
     private readonly string _certificatePath;
     private readonly string _keyPath;
-    private readonly string? _ownName;
+    private readonly string? _selfSignedName;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
@@ -28,15 +28,15 @@ public sealed partial class WebCertificate : IDisposable
     private SslServerAuthenticationOptions _options = new();
     private (DateTime, DateTime) _readAt;
 
-    private WebCertificate(string certificate, string key, string? ownName, TimeProvider time, ILogger logger) =>
-        (_certificatePath, _keyPath, _ownName, _time, _logger) = (certificate, key, ownName, time, logger);
+    private WebCertificate(string certificate, string key, string? selfSignedName, TimeProvider time, ILogger logger) =>
+        (_certificatePath, _keyPath, _selfSignedName, _time, _logger) = (certificate, key, selfSignedName, time, logger);
 
     /// <param name="certificate">path of a PEM file with the certificate and its intermediates</param>
     /// <param name="key">path of its key, PEM without a password</param>
     /// <exception cref="InvalidDataException">the files are not a valid certificate and key</exception>
     public static WebCertificate FromFiles(string certificate, string key, TimeProvider time, ILogger logger)
     {
-        var found = new WebCertificate(certificate, key, ownName: null, time, logger);
+        var found = new WebCertificate(certificate, key, selfSignedName: null, time, logger);
         found.Read();
         return found;
     }
@@ -65,7 +65,7 @@ public sealed partial class WebCertificate : IDisposable
         {
             if (_isTemporary && !_seal.IsLocked)
                 (_leaf, _isTemporary) = (null, false);
-            if (_ownName is not null && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore))
+            if (_selfSignedName is not null && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore))
                 EnsureSelfSigned();
             else if (!_isTemporary && ChangedAt() != _readAt)
                 Reload();
@@ -88,7 +88,7 @@ public sealed partial class WebCertificate : IDisposable
         catch (InvalidDataException e)
         {
             _readAt = ChangedAt();
-            LogKept(_logger, e.Message);
+            LogReloadFailed(_logger, e.Message);
         }
     }
 
@@ -97,8 +97,8 @@ public sealed partial class WebCertificate : IDisposable
         var changed = ChangedAt();
         try
         {
-            Func<string, string> read = _ownName is null ? File.ReadAllText : _seal.ReadText;
-            Use(read(_certificatePath), read(_keyPath));
+            Func<string, string> read = _selfSignedName is null ? File.ReadAllText : _seal.ReadText;
+            Load(read(_certificatePath), read(_keyPath));
             _readAt = changed;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or IOException
@@ -110,7 +110,7 @@ public sealed partial class WebCertificate : IDisposable
         }
     }
 
-    private void Use(string certificatePem, string keyPem)
+    private void Load(string certificatePem, string keyPem)
     {
         var leaf = X509Certificate2.CreateFromPem(certificatePem, keyPem);
         var chain = new X509Certificate2Collection();
@@ -133,16 +133,16 @@ public sealed partial class WebCertificate : IDisposable
         }
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(
-            new X500DistinguishedName($"CN={_ownName}"), key, HashAlgorithmName.SHA256);
+            new X500DistinguishedName($"CN={_selfSignedName}"), key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(_ownName!);
+        names.AddDnsName(_selfSignedName!);
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
         var now = _time.GetUtcNow();
         var pem = $"{request.SelfSign(now, now + Lifetime)}\n{key.ExportPkcs8PrivateKeyPem()}\n";
         if (_isTemporary)
         {
-            Use(pem, pem);
+            Load(pem, pem);
             return;
         }
         _seal.WriteFile(_certificatePath, System.Text.Encoding.ASCII.GetBytes(pem));
@@ -150,5 +150,5 @@ public sealed partial class WebCertificate : IDisposable
     }
 
     [LoggerMessage(LogLevel.Warning, "cannot reload the HTTPS certificate, keeping the current one: {Reason}")]
-    private static partial void LogKept(ILogger logger, string reason);
+    private static partial void LogReloadFailed(ILogger logger, string reason);
 }

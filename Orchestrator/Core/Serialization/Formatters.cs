@@ -9,7 +9,7 @@ using MessagePack.Formatters;
 namespace Orchestrator.Core.Serialization;
 
 /// <summary>Wraps MessagePack's built-in formatter for a number, bool or duration, for use in other ones.</summary>
-internal readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : struct
+public readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : struct
 {
     private static readonly IMessagePackFormatter<T> BuiltIn = (IMessagePackFormatter<T>)Find();
 
@@ -50,7 +50,7 @@ internal sealed class MissingFormatter<T> : IMessagePackFormatter<T>
 }
 
 /// <summary>Strict strings: the built-in formatter accepts nil and replaces invalid UTF-8 with U+FFFD.</summary>
-internal readonly struct TextFormatter : IMessagePackFormatter<string>
+public readonly struct TextFormatter : IMessagePackFormatter<string>
 {
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
@@ -82,7 +82,7 @@ internal readonly struct TextFormatter : IMessagePackFormatter<string>
 }
 
 /// <summary>Copies the bytes, because the input buffer may be reused.</summary>
-internal readonly struct BytesFormatter : IMessagePackFormatter<ReadOnlyMemory<byte>>
+public readonly struct BytesFormatter : IMessagePackFormatter<ReadOnlyMemory<byte>>
 {
     public void Serialize(
         ref MessagePackWriter writer, ReadOnlyMemory<byte> value, MessagePackSerializerOptions options) =>
@@ -96,7 +96,7 @@ internal readonly struct BytesFormatter : IMessagePackFormatter<ReadOnlyMemory<b
 }
 
 /// <summary>Writes an ID as its string. The struct's default value is written as the empty string.</summary>
-internal readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T : struct, IStringId<T>
+public readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T : struct, IStringId<T>
 {
     public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
         default(TextFormatter).Serialize(ref writer, value.Value ?? "", options);
@@ -109,7 +109,7 @@ internal readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T
 /// A MessagePack timestamp with 100 ns precision, read back as UTC. The built-in formatter would also write the
 /// offset, and its reader accepts out-of-range nanoseconds.
 /// </summary>
-internal readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
+public readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
 {
     private const int SecondBits = 34;
     private const uint NanosecondsPerSecond = 1_000_000_000;
@@ -142,7 +142,7 @@ internal readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
 }
 
 /// <summary>Writes an enum as its number. An unknown number is kept, because a newer version may define it.</summary>
-internal readonly struct EnumFormatter<T, TNumber> : IMessagePackFormatter<T>
+public readonly struct EnumFormatter<T, TNumber> : IMessagePackFormatter<T>
     where T : struct, Enum
     where TNumber : struct
 {
@@ -153,7 +153,7 @@ internal readonly struct EnumFormatter<T, TNumber> : IMessagePackFormatter<T>
         Unsafe.BitCast<TNumber, T>(default(BasicFormatter<TNumber>).Deserialize(ref reader, options));
 }
 
-internal readonly struct NullableFormatter<T, TFormatter> : IMessagePackFormatter<T?>
+public readonly struct NullableFormatter<T, TFormatter> : IMessagePackFormatter<T?>
     where T : struct
     where TFormatter : struct, IMessagePackFormatter<T>
 {
@@ -170,7 +170,7 @@ internal readonly struct NullableFormatter<T, TFormatter> : IMessagePackFormatte
 }
 
 /// <summary>A default array is written as nil and read back as empty.</summary>
-internal readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFormatter<ImmutableArray<T>>
+public readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFormatter<ImmutableArray<T>>
     where TFormatter : struct, IMessagePackFormatter<T>
 {
     /// <summary>The maximum preallocation. Beyond it, the array grows only as items are read.</summary>
@@ -252,7 +252,7 @@ internal readonly struct StringMapFormatter<T, TFormatter> : IMessagePackFormatt
 }
 
 /// <summary>The default for a missing required member: a record deserialized from an empty array.</summary>
-internal static class EmptyRecord
+public static class EmptyRecord
 {
     private static readonly byte[] NoSlots = [0x90];
 

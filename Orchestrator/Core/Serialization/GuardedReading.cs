@@ -3,7 +3,7 @@ using MessagePack;
 namespace Orchestrator.Core.Serialization;
 
 /// <summary>Reads untrusted array and map lengths. MessagePack returns counts of 2^31 or more as negative.</summary>
-internal static class GuardedReading
+public static class GuardedReading
 {
     /// <summary>Tracks the nesting depth, so that nested input cannot exhaust the stack.</summary>
     /// <returns>the number of values; never more than the remaining bytes</returns>

@@ -33,13 +33,13 @@ internal sealed class PooledWriter : IBufferWriter<byte>, IDisposable
     {
         if (_full is null)
             return _chunk[.._used];
-        var (bytes, at) = (new byte[_full.Sum(part => part.Count) + _used], 0);
+        var (bytes, offset) = (new byte[_full.Sum(part => part.Count) + _used], 0);
         foreach (var part in _full)
         {
-            part.CopyTo(bytes, at);
-            at += part.Count;
+            part.CopyTo(bytes, offset);
+            offset += part.Count;
         }
-        Array.Copy(_chunk, 0, bytes, at, _used);
+        Array.Copy(_chunk, 0, bytes, offset, _used);
         return bytes;
     }
 

@@ -5,7 +5,7 @@ using MessagePack.Formatters;
 namespace Orchestrator.Core.Serialization;
 
 /// <summary>Finds generated formatters. Each assembly registers its table from a module initializer.</summary>
-internal sealed class RecordResolver : IFormatterResolver
+public sealed class RecordResolver : IFormatterResolver
 {
     public static readonly RecordResolver Instance = new();
 

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Templates;
 namespace Orchestrator.Core.Templating;
 
 /// <summary>Visits the fields of a container spec that may contain templates.</summary>
-internal static class ContainerTemplates
+public static class ContainerTemplates
 {
     /// <summary>False if there is certainly no template. Unlike <see cref="Map"/>, it copies nothing.</summary>
     public static bool MayHaveAny(ContainerSpec spec) =>
@@ -12,7 +12,7 @@ internal static class ContainerTemplates
 
     public static ContainerSpec Map(ContainerSpec spec, Func<string, string> expand) => spec with
     {
-        Hostname = Named("hostname", spec.Hostname, expand),
+        Hostname = ExpandField("hostname", spec.Hostname, expand),
         Env = [.. spec.Env.Select(entry => MapEnv(entry, expand))],
         Mounts = [.. spec.Mounts.Select(mount => MapMount(mount, expand))],
     };
@@ -27,13 +27,13 @@ internal static class ContainerTemplates
         var equals = entry.IndexOf('=', StringComparison.Ordinal);
         return equals < 0
             ? entry
-            : entry[..(equals + 1)] + Named($"environment variable {entry[..equals]}", entry[(equals + 1)..], expand);
+            : entry[..(equals + 1)] + ExpandField($"environment variable {entry[..equals]}", entry[(equals + 1)..], expand);
     }
 
     private static Mount MapMount(Mount mount, Func<string, string> expand) => mount with
     {
-        Source = Named($"source of mount {mount.Target}", mount.Source, expand),
-        Target = Named($"target of mount {mount.Target}", mount.Target, expand),
+        Source = ExpandField($"source of mount {mount.Target}", mount.Source, expand),
+        Target = ExpandField($"target of mount {mount.Target}", mount.Target, expand),
         Volume = mount.Volume is { } volume ? MapVolume(mount, volume, expand) : null,
     };
 
@@ -47,11 +47,11 @@ internal static class ContainerTemplates
         };
 
     private static ImmutableSortedDictionary<string, string> MapValues(
-        string what, ImmutableSortedDictionary<string, string> values, Func<string, string> expand) =>
+        string setting, ImmutableSortedDictionary<string, string> values, Func<string, string> expand) =>
         values.SetItems(values.Select(
-            pair => KeyValuePair.Create(pair.Key, Named($"{what}, {pair.Key}", pair.Value, expand))));
+            pair => KeyValuePair.Create(pair.Key, ExpandField($"{setting}, {pair.Key}", pair.Value, expand))));
 
-    private static string Named(string setting, string text, Func<string, string> expand)
+    private static string ExpandField(string setting, string text, Func<string, string> expand)
     {
         try
         {

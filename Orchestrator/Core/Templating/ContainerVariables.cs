@@ -99,7 +99,7 @@ public sealed class ContainerVariables
 
     private void Set(string name, Value value, string subject)
     {
-        Count($"{name}={value.Text}", subject);
+        CheckSize($"{name}={value.Text}", subject);
         _values[name] = value;
     }
 
@@ -108,7 +108,7 @@ public sealed class ContainerVariables
         .. argv.Select(arg =>
         {
             var value = Expand(arg, subject);
-            Count(value.Text!, subject);
+            CheckSize(value.Text!, subject);
             return value;
         }),
     ];
@@ -138,7 +138,7 @@ public sealed class ContainerVariables
         return new Value(result.ToString(), isSecret);
     }
 
-    private void Count(string text, string subject)
+    private void CheckSize(string text, string subject)
     {
         var bytes = Encoding.UTF8.GetByteCount(text);
         if (bytes > MaxBytes)

@@ -68,9 +68,9 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
         {
             // A missing label or variable is empty here, as in Docker.
             "index" => context.ServiceLabels.GetValueOrDefault(Text(1), ""),
-            "env" => context.Texts?.Variable(Text(0)) ?? "",
-            "secret" => TaskFile(call, Text(0), context.Texts?.Secret),
-            "config" => TaskFile(call, Text(0), context.Texts?.Config),
+            "env" => context.Lookups?.Variable(Text(0)) ?? "",
+            "secret" => TaskFile(call, Text(0), context.Lookups?.Secret),
+            "config" => TaskFile(call, Text(0), context.Lookups?.Config),
             "join" => string.Join(Text(0), rest),
             "eq" => rest.Contains(Text(0), StringComparer.Ordinal),
             "ne" => Text(0) != Text(1),

@@ -35,7 +35,7 @@ public sealed record TemplateContext
     public int Slot { get; init; }
 
     /// <summary>null outside of secrets and configs.</summary>
-    public TemplateTexts? Texts { get; init; }
+    public TemplateLookups? Lookups { get; init; }
 
     public static TemplateContext Of(Assignment task, NodeDescription node) => new()
     {
@@ -82,7 +82,7 @@ public sealed record TemplateContext
 }
 
 /// <summary>Lookups available only in secret and config templates. Each returns null for an unknown name.</summary>
-public sealed record TemplateTexts
+public sealed record TemplateLookups
 {
     public required Func<string, string?> Variable { get; init; }
 

@@ -45,16 +45,16 @@ public static class TemplateExpander
     }
 
     /// <exception cref="TemplateException">the template is invalid, or refers to a missing label</exception>
-    public static string Expand(string text, TemplateContext context) => Fill(text, context, isFile: false);
+    public static string Expand(string text, TemplateContext context) => Render(text, context, isFile: false);
 
     /// <summary>
     /// Expands a secret or config. These templates may also use <c>env "NAME"</c>, and read other files of the
     /// task by their targets: <c>secret "target"</c>, <c>config "target"</c>.
     /// </summary>
     /// <exception cref="TemplateException">the template is invalid, or refers to a missing value</exception>
-    public static string ExpandFile(string text, TemplateContext context) => Fill(text, context, isFile: true);
+    public static string ExpandFile(string text, TemplateContext context) => Render(text, context, isFile: true);
 
-    private static string Fill(string text, TemplateContext context, bool isFile) => ContainerTemplates.HasAction(text)
+    private static string Render(string text, TemplateContext context, bool isFile) => ContainerTemplates.HasAction(text)
         ? new TemplateEvaluator<object>(new TaskTemplateData(context)).Render(Parse(text, isFile))
         : text;
 

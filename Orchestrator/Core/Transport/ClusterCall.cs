@@ -9,7 +9,7 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>Helpers for unary handlers on the cluster port: peer identity, bodies and error responses.</summary>
-internal static class ClusterCall
+public static class ClusterCall
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
@@ -20,7 +20,7 @@ internal static class ClusterCall
 
     /// <summary>Adds the middleware of the cluster port: error responses, then access control.</summary>
     public static void UsePipeline(IApplicationBuilder app) =>
-        app.Use(next => context => AnswerAsync(context, () => next(context))).UseAccessControl();
+        app.Use(next => context => HandleErrorsAsync(context, () => next(context))).UseAccessControl();
 
     /// <exception cref="BadHttpRequestException">the body exceeds the limit</exception>
     public static async Task<byte[]> ReadAsync(HttpContext context, int maxBytes, CancellationToken ct)
@@ -32,14 +32,14 @@ internal static class ClusterCall
         return body.ToArray();
     }
 
-    public static async Task WriteAsync(HttpContext context, byte[] answer, CancellationToken ct)
+    public static async Task WriteAsync(HttpContext context, byte[] body, CancellationToken ct)
     {
         context.Response.ContentType = ClusterPaths.BodyType;
-        await context.Response.Body.WriteAsync(answer, ct);
+        await context.Response.Body.WriteAsync(body, ct);
     }
 
     /// <summary>Maps expected failures of <paramref name="handle"/> to a status and a plain-text message.</summary>
-    public static async Task AnswerAsync(HttpContext context, Func<Task> handle)
+    public static async Task HandleErrorsAsync(HttpContext context, Func<Task> handle)
     {
         try
         {

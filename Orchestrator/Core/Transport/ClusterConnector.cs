@@ -40,17 +40,17 @@ public sealed class ClusterConnector
     public static ClusterConnector ForJoining(X509Certificate2 ca, TimeProvider clock) =>
         new(refused => TlsPolicy.ForJoining(ca, clock, refused));
 
-    internal static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
+    public static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
 
     /// <summary>A copy that reports the socket of each new connection. The connection keeps owning it.</summary>
-    internal ClusterConnector Observed(Action<Socket> onConnected) => new(_createOptions) { OnConnected = onConnected };
+    public ClusterConnector Observed(Action<Socket> onConnected) => new(_createOptions) { OnConnected = onConnected };
 
     /// <summary>
     /// A handler for HTTP/2 to <c>https://ip:port</c>; the caller disposes it. A failure is inside the
-    /// <see cref="HttpRequestException"/>: <see cref="PeerException.In"/>.
+    /// <see cref="HttpRequestException"/>: <see cref="PeerException.FindIn"/>.
     /// </summary>
-    /// <param name="connectLimit">null = <see cref="ConnectTimeout"/></param>
-    public SocketsHttpHandler CreateHandler(TimeSpan? connectLimit = null) => new()
+    /// <param name="connectTimeout">null = <see cref="ConnectTimeout"/></param>
+    public SocketsHttpHandler CreateHandler(TimeSpan? connectTimeout = null) => new()
     {
         UseProxy = false,
         UseCookies = false,
@@ -58,18 +58,18 @@ public sealed class ClusterConnector
         ConnectTimeout = ConnectTimeout + TimeSpan.FromSeconds(1),
         // The handler takes a connected SslStream as it is.
         ConnectCallback = async (context, ct) => await ConnectAsync(
-            context.DnsEndPoint, connectLimit ?? ConnectTimeout, ct),
+            context.DnsEndPoint, connectTimeout ?? ConnectTimeout, ct),
     };
 
     /// <summary>A client for long-lived calls over one HTTP/2 connection; the caller disposes it.</summary>
     /// <param name="address"><c>ip:port</c></param>
     /// <param name="ping">the keep-alive ping interval and timeout; at least one second is used</param>
-    /// <param name="connectLimit">null = <see cref="ConnectTimeout"/></param>
+    /// <param name="connectTimeout">null = <see cref="ConnectTimeout"/></param>
     /// <param name="windowBytes">initial flow control window of each response</param>
-    internal HttpClient CreateStreamingClient(
-        string address, TimeSpan ping, TimeSpan? connectLimit = null, int windowBytes = ushort.MaxValue)
+    public HttpClient CreateStreamingClient(
+        string address, TimeSpan ping, TimeSpan? connectTimeout = null, int windowBytes = ushort.MaxValue)
     {
-        var handler = CreateHandler(connectLimit);
+        var handler = CreateHandler(connectTimeout);
         handler.InitialHttp2StreamWindowSize = windowBytes;
         handler.KeepAlivePingDelay = ping < MinPing ? MinPing : ping;
         handler.KeepAlivePingTimeout = handler.KeepAlivePingDelay;

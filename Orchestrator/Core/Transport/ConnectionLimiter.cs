@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Connections;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>Limits the connections of one client address, so that it cannot occupy the whole listener.</summary>
-internal sealed class ConnectionLimiter
+public sealed class ConnectionLimiter
 {
     public const int PerAddress = 400;
 
@@ -13,7 +13,7 @@ internal sealed class ConnectionLimiter
 
     public ConnectionDelegate Wrap(ConnectionDelegate next) => async connection =>
     {
-        var client = ClientAddress.Group(((IPEndPoint)connection.RemoteEndPoint!).Address);
+        var client = ClientAddress.LimitKey(((IPEndPoint)connection.RemoteEndPoint!).Address);
         try
         {
             if (Add(client, 1) <= PerAddress)

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>For requests to a configured server outside the cluster: no redirects, cookies or trace headers.</summary>
-internal static class ExternalHttp
+public static class ExternalHttp
 {
     /// <param name="roots">PEM; if empty, the host's roots are trusted</param>
     public static SocketsHttpHandler CreateHandler(string url, string roots)

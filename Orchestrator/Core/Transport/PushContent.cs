@@ -8,10 +8,10 @@ namespace Orchestrator.Core.Transport;
 /// <remarks>
 /// To abort a call, first end the body normally, then dispose the response. Doing both at once, or failing the body
 /// on a broken connection, may hold a lock inside the HTTP/2 client forever (seen on .NET 10.0.12), and disposing the
-/// response then never returns: see <see cref="CallEnd"/>. Also, a call whose response completed before it was read
+/// response then never returns: see <see cref="CallWatchdog"/>. Also, a call whose response completed before it was read
 /// waits for the body and ignores its token. The body must therefore end as soon as the server stops reading it.
 /// </remarks>
-internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) : HttpContent
+public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : HttpContent
 {
     /// <summary>After the server stops reading the body, the response must end within this time.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
@@ -26,22 +26,22 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
     /// <summary>Lets the body end before the reading of the response is cancelled.</summary>
     /// <param name="write">writes the body until its token is cancelled</param>
     /// <param name="reading">cancelled when the body has ended and <paramref name="ct"/> is cancelled, or the writer
-    /// has failed; or a few seconds after <paramref name="unread"/>, if the response has not ended by then</param>
-    /// <param name="unread">cancelled when the server stops reading the body</param>
+    /// has failed; or a few seconds after <paramref name="bodyClosed"/>, if the response has not ended by then</param>
+    /// <param name="bodyClosed">cancelled when the server stops reading the body</param>
     /// <param name="ct">ends the writer</param>
-    public static async Task EndFirstAsync(
-        Func<CancellationToken, Task> write, CancellationTokenSource reading, CancellationToken unread,
+    public static async Task WriteBodyAsync(
+        Func<CancellationToken, Task> write, CancellationTokenSource reading, CancellationToken bodyClosed,
         CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);
         // Cancel on another thread: the signalling thread is the HTTP/2 client's reader.
-        await using var registration = unread.UnsafeRegister(
+        await using var registration = bodyClosed.UnsafeRegister(
             static source => ((CancellationTokenSource)source!).CancelSoon(), ended);
         try
         {
             await write(ended.Token);
         }
-        catch (OperationCanceledException) when (ct.IsCancellationRequested || unread.IsCancellationRequested)
+        catch (OperationCanceledException) when (ct.IsCancellationRequested || bodyClosed.IsCancellationRequested)
         {
             // End the body normally.
         }
@@ -50,7 +50,7 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
             reading.CancelSoon();
             throw;
         }
-        if (unread.IsCancellationRequested)
+        if (bodyClosed.IsCancellationRequested)
             reading.CancelAfter(ResponseTimeout); // the end of the response may be lost with the connection
         ct.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelSoon(), reading);
     }

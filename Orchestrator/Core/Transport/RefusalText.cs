@@ -3,7 +3,7 @@ using System.Text;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>Reads the error message from a manager's response.</summary>
-internal static class RefusalText
+public static class RefusalText
 {
     private const int MaxBytes = 4096;
 

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Transport;
 
 /// <summary>Rejects a request on the cluster port with this status and message.</summary>
-internal sealed class RefusedException(int status, string message) : Exception(message)
+public sealed class RefusedException(int status, string message) : Exception(message)
 {
     public int Status { get; } = status;
 

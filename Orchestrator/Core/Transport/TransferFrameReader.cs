@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Transport;
 /// Reads the frames of a volume transfer in the format of <see cref="FrameStream"/>. It reads ahead and does not copy
 /// their data, so each result is valid only until the next read.
 /// </summary>
-internal sealed class TransferFrameReader(Stream stream)
+public sealed class TransferFrameReader(Stream stream)
 {
     private const int HeaderBytes = 4;
 

@@ -18,21 +18,21 @@ internal static class AdvertisedAddress
     /// <summary>Whether another host serves this identity there. Call before listening: NAT may lead here.</summary>
     /// <param name="address"><c>ip:port</c></param>
     public static async Task<bool> IsServedElsewhereAsync(string address, LiveIdentity identity, TimeProvider time) =>
-        Foreign(address) is { } foreign && await ReachesNodeAsync(foreign, identity, time, CancellationToken.None);
+        ParseIfRemote(address) is { } remote && await ReachesNodeAsync(remote, identity, time, CancellationToken.None);
 
     /// <summary>Whether the host neither has the address nor reaches itself through it.</summary>
     public static async Task<bool> IsLostAsync(
         string address, LiveIdentity identity, TimeProvider time, CancellationToken ct) =>
-        Foreign(address) is { } foreign && !await ReachesNodeAsync(foreign, identity, time, ct);
+        ParseIfRemote(address) is { } remote && !await ReachesNodeAsync(remote, identity, time, ct);
 
     /// <summary>Whether this host is a clone: another has its address and identity. Call while listening.</summary>
     /// <returns>null while no host with this node's identity responds at the address</returns>
     public static async Task<bool?> HasOriginalAsync(
         string address, LiveIdentity identity, TimeProvider time, CancellationToken ct)
     {
-        if (Foreign(address) is not { } foreign)
+        if (ParseIfRemote(address) is not { } remote)
             return false;
-        if (!await ReachesNodeAsync(foreign, identity, time, ct))
+        if (!await ReachesNodeAsync(remote, identity, time, ct))
             return null;
         using var client = ClusterConnector.ForNode(identity, time).CreateStreamingClient(address, ConnectTimeout);
         (client.Timeout, client.DefaultRequestVersion) = (ConnectTimeout, HttpVersion.Version20);
@@ -48,7 +48,7 @@ internal static class AdvertisedAddress
     }
 
     /// <returns>null if the address is one of this host's</returns>
-    private static IPEndPoint? Foreign(string address) =>
+    private static IPEndPoint? ParseIfRemote(string address) =>
         IPEndPoint.TryParse(address, out var parsed) && !IPAddress.IsLoopback(parsed.Address)
         && !NetworkInterface.GetAllNetworkInterfaces().SelectMany(nic => nic.GetIPProperties().UnicastAddresses)
             .Any(own => own.Address.Equals(parsed.Address))

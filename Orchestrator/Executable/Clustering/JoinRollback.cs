@@ -37,7 +37,7 @@ internal sealed partial class JoinRollback(
                 }
                 why = "the managers did not remove it in time";
                 if (Manager is not null)
-                    await Manager.Role.WaitForRemovalAsync(limit.Token);
+                    await Manager.Replica.WaitForRemovalAsync(limit.Token);
                 return;
             }
         }
@@ -50,10 +50,10 @@ internal sealed partial class JoinRollback(
             if (Manager is not null)
                 await Manager.DisposeAsync();
         }
-        LogStays(logger, identity.Current.NodeId.Value, why);
+        LogStillListed(logger, identity.Current.NodeId.Value, why);
     }
 
     [LoggerMessage(LogLevel.Warning, "this host could not join, but the cluster still lists it as node {Node}: "
         + "{Why}. Remove it on a manager: swarmnet node demote, then swarmnet node rm")]
-    private static partial void LogStays(ILogger logger, string node, string why);
+    private static partial void LogStillListed(ILogger logger, string node, string why);
 }

@@ -39,7 +39,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly IdentityDirectory _identities;
     private readonly ILogger _logger;
     private readonly LocalEngine _host;
-    private readonly Departure _departure;
+    private readonly LeaveSteps _leaving;
     private readonly WorkerRejoin _rejoin;
     private readonly RoleLoop _roles;
     private readonly IdentityWatch _identityWatch;
@@ -64,7 +64,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _stateFile = new StoredNodeFile(_paths.Root);
         _identities = new IdentityDirectory(_paths.Root, context.Seal);
         _logger = context.Logging.For("NodeMembership.LocalNode");
-        _departure = new Departure(context, _logger);
+        _leaving = new LeaveSteps(context, _logger);
         _rejoin = new WorkerRejoin(context, _logger);
         _roles = new RoleLoop(context, _stateFile, () => _membership, _logger);
         _identityWatch = new IdentityWatch(context.Time);
@@ -81,7 +81,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public RunningNode? Current => _membership;
 
     /// <summary>Null without discovery.</summary>
-    public Func<CancellationToken, Task<DiscoveryFacts>>? ExamineDiscovery { private get; set; }
+    public Func<CancellationToken, Task<DiscoveryFacts>>? DiagnoseDiscovery { private get; set; }
 
     public LocalEngine Engine => _membership is { } current ? _host.With(current.Description) : _host;
 
@@ -147,11 +147,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task ApplyUnlockKeyAsync(CancellationToken ct)
     {
         using var scope = await EnterAsync(ct);
-        if (_membership?.Manager?.Role.Store is not { Current.Cluster: not null } store)
+        if (_membership?.Manager?.Replica.Store is not { Current.Cluster: not null } store)
             return;
         try
         {
-            _context.Seal.Follow(() => store.Current.Cluster!.UnlockKey);
+            _context.Seal.ApplyKey(() => store.Current.Cluster!.UnlockKey);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -167,21 +167,21 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var scope = await EnterAsync(ct);
         if (command.ForceNewCluster)
             return await ForceNewClusterAsync(command);
-        NodeRefusals.RequireOutside(Status);
-        var addresses = NodeSetup.Choose(command.ListenAddress, command.AdvertiseAddress, _context);
+        NodeRefusals.RequireNotMember(Status);
+        var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         var id = await RunWithRollbackAsync(async undo =>
         {
-            using var founder = ClusterFounder.Create(command.Spec, _context);
-            _context.Seal.Follow(() => founder.UnlockKey);
-            var first = new FirstManager(founder.Identity, addresses, runtime, dataAddress);
+            using var bootstrap = ClusterBootstrap.Create(command.Spec, _context);
+            _context.Seal.ApplyKey(() => bootstrap.UnlockKey);
+            var first = new FirstManager(bootstrap.Identity, addresses, runtime, dataAddress);
             var state = await StartFirstAsync(
-                first, address => founder.FirstTransaction(command, address, runtime, _context), undo, ct);
-            LogFounded(_logger, state.ClusterId, state.NodeId);
+                first, address => bootstrap.FirstTransaction(command, address, runtime, _context), undo, ct);
+            LogCreated(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
         });
-        await _membership!.Manager!.UntilReadyAsync(new NodeId(id), ct);
+        await _membership!.Manager!.WaitUntilReadyAsync(new NodeId(id), ct);
         return id;
     }
 
@@ -195,7 +195,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             await RejoinAsync(member, command, ct);
             return;
         }
-        NodeRefusals.RequireOutside(Status);
+        NodeRefusals.RequireNotMember(Status);
         await JoinUnderLockAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
     }
 
@@ -233,7 +233,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private async Task JoinUnderLockAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
-        var addresses = NodeSetup.ChooseLater(command.ListenAddress, command.AdvertiseAddress, _context);
+        var addresses = NodeSetup.ChooseForJoin(command.ListenAddress, command.AdvertiseAddress, _context);
         var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         await RunWithRollbackAsync(async undo =>
@@ -265,14 +265,14 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             RunningManager? manager = null;
             if (joined.Role == NodeRole.Manager)
             {
-                (state, manager) = await _roles.BeginAsync(state, identity, command.RemoteAddresses, ct);
+                (state, manager) = await _roles.StartManagerAsync(state, identity, command.RemoteAddresses, ct);
                 state.Managers = [.. known];
                 rollback.Manager = manager;
-                await manager.Role.JoinAsync(ct);
+                await manager.Replica.JoinAsync(ct);
             }
             _stateFile.Save(state);
             Activate(state, identity, manager);
-            _rejoin.ForgetExpired();
+            _rejoin.DeleteExpired();
             LogJoined(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
         });
@@ -285,7 +285,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var ct = _shutdown.Token;
         if (_locked is { } locked)
         {
-            await _departure.RemoveTasksAsync(locked, ct);
+            await _leaving.RemoveTasksAsync(locked, ct);
             EndStoredMembership();
             DeleteLocalState();
             _locked = null;
@@ -294,9 +294,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         if (_membership is not { } current)
             throw ApiException.Unavailable("This node is not part of a swarm");
-        if (current.Manager is { Role.IsAlone: false } manager)
-            await _departure.StepDownAsync(ContextOf(manager), manager.Role, ct);
-        await _departure.StopTasksAsync(current, force, ct);
+        if (current.Manager is { Replica.IsOnlyMember: false } manager)
+            await _leaving.StepDownAsync(ContextOf(manager), manager.Replica, ct);
+        await _leaving.StopTasksAsync(current, force, ct);
         if (current.Agent.SessionFailure is not { IsClone: true })
             await ClusterJoin.NotifyLeaveAsync(current, _context, ct);
         _rejoin.KeepIfExpired(current);
@@ -309,13 +309,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
         using var scope = await EnterAsync(ct);
-        NodeRefusals.RequireOutside(Status);
-        var addresses = NodeSetup.Choose(command.ListenAddress, command.AdvertiseAddress, _context);
+        NodeRefusals.RequireNotMember(Status);
+        var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         var restore = await ClusterRestore.ReadAsync(command, backup, _context, ct);
         var id = await RunWithRollbackAsync(async undo =>
         {
-            _context.Seal.Follow(() => restore.UnlockKey);
+            _context.Seal.ApplyKey(() => restore.UnlockKey);
             restore.CreateLog(_paths.Log, addresses.Advertise, _context);
             var first = new FirstManager(restore.Identity, addresses, runtime);
             var state = await StartFirstAsync(
@@ -323,12 +323,12 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             LogRestored(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
         });
-        await _membership!.Manager!.UntilReadyAsync(new NodeId(id), ct);
+        await _membership!.Manager!.WaitUntilReadyAsync(new NodeId(id), ct);
         return restore.Outcome();
     }
 
-    public async Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) =>
-        _membership is { } current ? await current.ReadUseAsync(ct) : [];
+    public async Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) =>
+        _membership is { } current ? await current.ReadUsageAsync(ct) : [];
 
     public async Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) =>
         _membership is { } current ? await current.Traffic.ReadTotalsAsync(ct) : null;
@@ -340,10 +340,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
 
-    public async Task<HostFacts> ExamineAsync(CancellationToken ct) =>
+    public async Task<HostFacts> CollectFactsAsync(CancellationToken ct) =>
         await _facts.ReadAsync(_membership, ct) with
         {
-            Discovery = ExamineDiscovery is { } examine ? await examine(ct) : null, Node = Status,
+            Discovery = DiagnoseDiscovery is { } examine ? await examine(ct) : null, Node = Status,
         };
 
     /// <summary>Stops this manager, rewrites its Raft log and restarts it. Cannot be cancelled.</summary>
@@ -364,7 +364,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             await current.DisposeAsync();
             // Save first: the member requests the address stored here, regardless of its log.
             _stateFile.Save(state);
-            ForcedCluster.Make(state, _context);
+            ForcedCluster.Create(state, _context);
         }
         catch (Exception exception) when (exception is LogException or IOException)
         {
@@ -452,7 +452,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var scope = await EnterAsync(ct);
         if (_membership != removed)
             return true;
-        if (!await _departure.TryStopTasksAsync(removed, ct))
+        if (!await _leaving.TryStopTasksAsync(removed, ct))
             return false;
         try
         {
@@ -461,7 +461,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            LogTraces(_logger, exception.Message);
+            LogCleanupFailed(_logger, exception.Message);
             return false;
         }
     }
@@ -474,7 +474,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (_membership is not { } current)
             return true;
         if (current == clone)
-            await _departure.TryStopTasksAsync(clone, ct);
+            await _leaving.TryStopTasksAsync(clone, ct);
         if (current == clone || _identityWatch.HasInvalidCertificate(current))
             return await TryRestartAsync(current);
         var before = current.Manager;
@@ -502,11 +502,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private void SetApiManager(RunningManager? manager) => Api.Manager = manager is null ? null : ContextOf(manager);
 
     private ManagerContext ContextOf(RunningManager manager) => new(
-        manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
+        manager.Replica.Store, manager.Replica.Proposer, manager.Replica.Group, manager.Output, _context.Time, _context.Ids)
     {
-        History = manager.Role.History,
+        History = manager.Replica.History,
         Plugins = _context.Plugins,
-        OneOffs = manager.Role.OneOffs,
+        OneOffs = manager.Replica.OneOffs,
         Stats = manager.Output,
         Streams = manager.Streams,
         Usage = manager.Usage,
@@ -518,10 +518,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         RunningNode? started = null;
         started = RunningNode.Start(
             new RunningNodeContext(state, identity, manager), _context, new NodeEvents(
-                () => _removed.Writer.TryWrite(started!), _identities.Save, _roles.Look));
+                () => _removed.Writer.TryWrite(started!), _identities.Save, _roles.Wake));
         _membership = started;
         SetApiManager(manager);
-        _roles.Look();
+        _roles.Wake();
     }
 
     /// <summary>Starts the only manager of a cluster that is new or restored.</summary>
@@ -531,11 +531,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         _identities.Save(first.Identity);
         var identity = new LiveIdentity(first.Identity);
-        var manager = await RunningManager.OpenAsync(_roles.SetupOf(first.Addresses, []), identity, _context);
+        var manager = await RunningManager.OpenAsync(_roles.OptionsOf(first.Addresses, []), identity, _context);
         undo.Add(manager);
         var state = NodeSetup.StateOf(first.Identity, first.Addresses, manager.EndPoint, first.Runtime);
         state.DataAddress = first.DataAddress;
-        var applied = await manager.Role.Node.ProposeAsync(transaction(state.AdvertiseAddress), ct);
+        var applied = await manager.Replica.Node.ProposeAsync(transaction(state.AdvertiseAddress), ct);
         Invariant.Require(applied.Accepted, "the first transaction has no conflicts");
         _stateFile.Save(state);
         Activate(state, identity, manager);
@@ -547,7 +547,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         EndStoredMembership();
         Api.Manager = null;
         _membership = null;
-        await _departure.LeaveNetworksAsync(current.LeaveNetworksAsync);
+        await _leaving.LeaveNetworksAsync(current.LeaveNetworksAsync);
         await current.DisposeAsync();
         DeleteLocalState();
     }
@@ -557,7 +557,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (_context.Options.JoinTokenFile is null)
             _stateFile.Remove();
         else
-            _stateFile.Retire();
+            _stateFile.MarkLeft();
     }
 
     /// <summary>Removes networks left over from a membership that did not end cleanly.</summary>
@@ -566,7 +566,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (!Directory.Exists(_paths.Networks))
             return;
         using var former = RunningNode.NetworkOf(new StoredNode(), _context);
-        await _departure.LeaveNetworksAsync(former.RemoveAsync);
+        await _leaving.LeaveNetworksAsync(former.RemoveAsync);
     }
 
     private void DeleteLocalState()
@@ -614,7 +614,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     }
 
     [LoggerMessage(LogLevel.Information, "created the cluster {Cluster}; this node is {Node}, its first manager")]
-    private static partial void LogFounded(ILogger logger, string cluster, string node);
+    private static partial void LogCreated(ILogger logger, string cluster, string node);
 
     [LoggerMessage(LogLevel.Information,
         "restored the cluster {Cluster} from a backup; this node is {Node}, its only manager")]
@@ -631,7 +631,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private static partial void LogLocked(ILogger logger);
 
     [LoggerMessage(LogLevel.Warning, "cannot remove this node's local cluster data yet: {Reason}")]
-    private static partial void LogTraces(ILogger logger, string reason);
+    private static partial void LogCleanupFailed(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Information, "left the cluster {Cluster}")]
     private static partial void LogLeft(ILogger logger, string cluster);

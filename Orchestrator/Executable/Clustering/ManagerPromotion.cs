@@ -27,31 +27,31 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
-    public async Task<RunningManager> BeginAsync(ManagerOptions options, LiveIdentity identity, CancellationToken ct)
+    public async Task<RunningManager> StartAsync(ManagerOptions options, LiveIdentity identity, CancellationToken ct)
     {
         var member = await GroupStart.PrepareAsync(_log, ClientOf(identity), options.Managers(), context.Ids, ct);
         var running = await RunningManager.OpenAsync(options with { IfNew = member }, identity, context);
-        LogBegun(logger, options.Addresses.AdvertisedFrom(running.EndPoint));
+        LogStarted(logger, options.Addresses.AdvertisedFrom(running.EndPoint));
         return running;
     }
 
     /// <summary>A log may be discarded only while the other managers have a quorum without it.</summary>
     /// <exception cref="GroupException">no leader confirms that</exception>
     public Task RequireQuorumAsync(LiveIdentity identity, IEnumerable<string> others, CancellationToken ct) =>
-        ClientOf(identity).AskAsync(others, ct);
+        ClientOf(identity).RequestGroupAsync(others, ct);
 
     /// <summary>Deletes the data of an earlier period as a manager. That Raft member never rejoins.</summary>
-    public void Forget()
+    public void DeleteData()
     {
         DurableFile.DeleteDirectory(context.Paths.History);
         DurableFile.DeleteDirectory(_log);
     }
 
-    public async Task EndAsync(RunningManager running)
+    public async Task StopAsync(RunningManager running)
     {
         await running.DisposeAsync();
-        Forget();
-        LogEnded(logger);
+        DeleteData();
+        LogStopped(logger);
     }
 
     /// <summary>The listen and advertise addresses: as configured, or else by the route to another manager.</summary>
@@ -83,13 +83,13 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     }
 
     private GroupClient ClientOf(LiveIdentity identity) =>
-        new(ClusterConnector.ForNode(identity, context.Time), context.Time) { Limit = RequestTimeout };
+        new(ClusterConnector.ForNode(identity, context.Time), context.Time) { TotalTimeout = RequestTimeout };
 
     private AddressChoice? TryTowards(IPEndPoint manager, string listen, IReadOnlyList<HostAddress> host)
     {
         try
         {
-            return AddressChoice.Towards(manager, listen, context.Options.Listen, host);
+            return AddressChoice.FromRouteTo(manager, listen, context.Options.Listen, host);
         }
         catch (SocketException)
         {
@@ -116,8 +116,8 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     }
 
     [LoggerMessage(LogLevel.Information, "this host is a member of the Raft group, at {Address}")]
-    private static partial void LogBegun(ILogger logger, string address);
+    private static partial void LogStarted(ILogger logger, string address);
 
     [LoggerMessage(LogLevel.Information, "this host is no longer a member of the Raft group")]
-    private static partial void LogEnded(ILogger logger);
+    private static partial void LogStopped(ILogger logger);
 }

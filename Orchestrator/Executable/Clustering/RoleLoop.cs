@@ -21,12 +21,12 @@ internal sealed partial class RoleLoop(
 
     private readonly ManagerPromotion _promotion = new(context, logger);
     private readonly Signal _changed = new(context.Time);
-    private readonly Chance _random = new();
+    private readonly Randomness _random = new();
 
     /// <summary>Set if another host runs a manager with this id. Two could vote twice, or both lead.</summary>
     private string? _clonedNode;
 
-    public void Look() => _changed.Set();
+    public void Wake() => _changed.Set();
 
     /// <param name="step">calls <see cref="StepAsync"/> under the node's command lock</param>
     public async Task RunAsync(Func<CancellationToken, Task<bool>> step, CancellationToken ct)
@@ -54,15 +54,15 @@ internal sealed partial class RoleLoop(
                     await StopManagingAsync(node);
                     break;
                 case RoleStep.ReplaceMember:
-                    await _promotion.RequireQuorumAsync(node.Identity, node.Manager!.Role.Others, ct);
+                    await _promotion.RequireQuorumAsync(node.Identity, node.Manager!.Replica.OtherManagers, ct);
                     stopping();
                     await DiscardLogAsync(node);
                     break;
             }
             // A worker has no autolock. The log is deleted first, because disabling autolock would expose its key.
-            if (!node.State.Manager && !context.Seal.IsAt(""))
+            if (!node.State.Manager && !context.Seal.HasApplied(""))
             {
-                _promotion.Forget();
+                _promotion.DeleteData();
                 context.Seal.Remove();
             }
             return true;
@@ -70,7 +70,7 @@ internal sealed partial class RoleLoop(
         catch (Exception e) when (e is GroupException or PeerException or IOException or LogException
             or UnauthorizedAccessException)
         {
-            LogNotAsItShould(logger, e.Message);
+            LogReconcileFailed(logger, e.Message);
             return false;
         }
     }
@@ -93,16 +93,16 @@ internal sealed partial class RoleLoop(
             return (copy, null);
         }
         var log = context.Paths.Log;
-        if (!RaftStorage.HoldsMember(log))
+        if (!RaftStorage.HasMember(log))
         {
             LogMissing(logger, log);
             return (state, null);
         }
-        var setup = SetupOf(NodeSetup.AddressesOf(state, context.Options), state.Managers);
+        var setup = OptionsOf(NodeSetup.AddressesOf(state, context.Options), state.Managers);
         var manager = await RunningManager.OpenAsync(setup, identity, context);
         state = StoreAddress(state, manager);
-        if (manager.Role.IsAlone)
-            await manager.Role.ReadyAsync();
+        if (manager.Replica.IsOnlyMember)
+            await manager.Replica.ReadyAsync();
         return (state, manager);
     }
 
@@ -111,11 +111,11 @@ internal sealed partial class RoleLoop(
     /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
-    public async Task<(StoredNode State, RunningManager Manager)> BeginAsync(
+    public async Task<(StoredNode State, RunningManager Manager)> StartManagerAsync(
         StoredNode node, LiveIdentity identity, ImmutableArray<string> managers, CancellationToken ct)
     {
         var addresses = await _promotion.FindAddressesAsync(node, managers, ct);
-        var manager = await _promotion.BeginAsync(SetupOf(addresses, managers), identity, ct);
+        var manager = await _promotion.StartAsync(OptionsOf(addresses, managers), identity, ct);
         var state = NodeSetup.StateOf(identity.Current, addresses, manager.EndPoint, node.Runtime);
         state.Managers = [.. managers];
         state.DataAddress = node.DataAddress;
@@ -123,9 +123,9 @@ internal sealed partial class RoleLoop(
     }
 
     /// <param name="managers">the addresses to use until the agent is running</param>
-    public ManagerOptions SetupOf(AddressChoice addresses, IReadOnlyList<string> managers) => new(addresses)
+    public ManagerOptions OptionsOf(AddressChoice addresses, IReadOnlyList<string> managers) => new(addresses)
     {
-        Managers = () => current()?.KnownManagers ?? managers, Removed = Look,
+        Managers = () => current()?.KnownManagers ?? managers, Removed = Wake,
     };
 
     /// <summary>Stores a changed manager address. The manager reports it to the Raft group itself.</summary>
@@ -144,8 +144,8 @@ internal sealed partial class RoleLoop(
     {
         // Discard stale data from an earlier period as a manager.
         if (!node.State.Manager)
-            _promotion.Forget();
-        var (state, manager) = await BeginAsync(node.State, node.Identity, node.KnownManagers, ct);
+            _promotion.DeleteData();
+        var (state, manager) = await StartManagerAsync(node.State, node.Identity, node.KnownManagers, ct);
         try
         {
             stateFile.Save(state);
@@ -155,17 +155,17 @@ internal sealed partial class RoleLoop(
             await manager.DisposeAsync();
             throw;
         }
-        node.Become(state, manager);
+        node.SetRole(state, manager);
     }
 
     /// <summary>The host stays a manager, so the next step, or the next daemon, joins as a new member.</summary>
     private async Task DiscardLogAsync(RunningNode node)
     {
         var manager = node.Manager!;
-        LogReplacing(logger, manager.Role.Node.Status.LostData);
-        node.Become(node.State, null);
-        await _promotion.EndAsync(manager);
-        Look();
+        LogReplacing(logger, manager.Replica.Node.Status.LostData);
+        node.SetRole(node.State, null);
+        await _promotion.StopAsync(manager);
+        Wake();
     }
 
     private async Task StopManagingAsync(RunningNode node)
@@ -175,12 +175,12 @@ internal sealed partial class RoleLoop(
         state.Manager = false;
         state.Managers = [.. node.KnownManagers];
         stateFile.Save(state);
-        node.Become(state, null);
-        await _promotion.EndAsync(manager);
+        node.SetRole(state, null);
+        await _promotion.StopAsync(manager);
     }
 
     [LoggerMessage(LogLevel.Warning, "cannot update this host's membership in the Raft group, retrying: {Why}")]
-    private static partial void LogNotAsItShould(ILogger logger, string why);
+    private static partial void LogReconcileFailed(ILogger logger, string why);
 
     [LoggerMessage(LogLevel.Warning, "this manager's Raft log is outdated, so it rejoins as a new member: {Why}")]
     private static partial void LogReplacing(ILogger logger, string why);

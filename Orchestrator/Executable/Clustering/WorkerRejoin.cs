@@ -63,7 +63,7 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
         }
     }
 
-    public void ForgetExpired() => DurableFile.DeleteDirectory(_formerPath);
+    public void DeleteExpired() => DurableFile.DeleteDirectory(_formerPath);
 
     private bool HasExpired(NodeIdentity identity) => identity.Validity.NotAfter <= context.Now;
 }

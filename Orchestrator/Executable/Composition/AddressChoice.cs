@@ -51,7 +51,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     /// <param name="manager">another host of the cluster</param>
     /// <exception cref="FormatException"><paramref name="listen"/> is malformed</exception>
     /// <exception cref="SocketException">there is no route to the manager</exception>
-    public static AddressChoice Towards(
+    public static AddressChoice FromRouteTo(
         IPEndPoint manager, string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
     {
         var listenOn = ResolveListen(listen, defaultListen, host);

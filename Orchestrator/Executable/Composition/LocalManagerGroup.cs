@@ -18,7 +18,7 @@ internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IMana
     {
         Leader = view.LeaderMember is { } leader ? new NodeId(leader.Node) : null,
         Members = [.. view.Membership.Members.Select(member => ToGroupMember(view, member, state))],
-        Margin = QuorumMargin.Of(view.Membership, member => Link(view, member).IsReachable),
+        Margin = QuorumMargin.Of(view.Membership, member => PeerStatusOf(view, member).IsReachable),
     };
 
     private static GroupMember ToGroupMember(MemberStatus view, Member member, StateSnapshot state)
@@ -26,12 +26,12 @@ internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IMana
         var id = new NodeId(member.Node);
         // The first manager has no Raft address until a peer needs one, so use its node record.
         var address = member.Address.Length > 0 ? member.Address : state.Node(id)?.ManagerAddress ?? "";
-        var link = Link(view, member);
+        var link = PeerStatusOf(view, member);
         return new GroupMember(id, address, member.Votes, link.IsReachable, link.Problem) { Format = link.Format };
     }
 
     /// <summary>A member that lost data counts as unreachable. Only that member itself knows of the loss.</summary>
-    private static PeerStatus Link(MemberStatus view, Member member) => member.Id == view.Self
+    private static PeerStatus PeerStatusOf(MemberStatus view, Member member) => member.Id == view.Self
         ? new PeerStatus(member, view.LastIndex, view.LostData.Length == 0, view.LostData) { Format = view.Format }
         : view.Peers.FirstOrDefault(peer => peer.Member.Id == member.Id)
             ?? new PeerStatus(member, 0, IsReachable: false, NotConnectedYet);

@@ -15,7 +15,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     private const string Local = "local";
 
     /// <summary>Short, so that a hung engine does not block network listing.</summary>
-    public static readonly TimeSpan ListLimit = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Longer than the list timeout, because creating or removing involves a network driver.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
@@ -36,7 +36,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
             for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < WaitTimeout;)
             {
                 await Task.Delay(PollInterval, time, ct);
-                if (await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct)
+                if (await engine.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct)
                     is [_, ..])
                     return true;
             }
@@ -52,7 +52,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     {
         try
         {
-            var all = await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
+            var all = await engine.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
             return [.. all.Where(IsUserDefined).Select(ToDto)];
         }
         catch (RuntimeException e)
@@ -63,13 +63,13 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     }
 
     public Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct) =>
-        AskAsync(async (docker, token) =>
+        RequestAsync(async (docker, token) =>
         {
             var created = await docker.Networks.CreateNetworkAsync(ToEngine(network), token);
             return new NetworkCreateResponseDto { Id = created.ID, Warning = created.Warning ?? "" };
         }, ct);
 
-    public Task RemoveAsync(string id, CancellationToken ct) => AskAsync(async (docker, token) =>
+    public Task RemoveAsync(string id, CancellationToken ct) => RequestAsync(async (docker, token) =>
     {
         await docker.Networks.DeleteNetworkAsync(id, token);
         return true;
@@ -77,12 +77,12 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
 
     public void Dispose() => engine.Dispose();
 
-    private async Task<T> AskAsync<T>(
+    private async Task<T> RequestAsync<T>(
         Func<Docker.DotNet.IDockerClient, CancellationToken, Task<T>> request, CancellationToken ct)
     {
         try
         {
-            return await engine.AskAsync(request, ChangeTimeout, ct);
+            return await engine.RequestAsync(request, ChangeTimeout, ct);
         }
         catch (RuntimeException e)
         {

@@ -29,7 +29,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     // Two groups, because the loops that propose commands must stop before the Raft loop.
     private readonly LoopGroup _raftLoops;
     private readonly LoopGroup _managerLoops;
-    private readonly GroupEntry _entry;
+    private readonly GroupJoiner _entry;
     private readonly Action _removed;
     private volatile LeaderLoops? _leaderLoops;
 
@@ -58,17 +58,17 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
                 Transport = Transport, Ids = context.Ids, IfNew = options.IfNew, Format = Transaction.CurrentFormat,
                 Seal = context.Seal,
             });
-        Keys = new KeyFollower(store, Node, context.Seal, context.Logging.For("Roles.KeyFollower"));
+        Keys = new KeyReconciler(store, Node, context.Seal, context.Logging.For("Roles.KeyFollower"));
         History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));
         Proposer = new LevelGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.For("Managers.GroupAdmission"));
-        _entry = new GroupEntry(
+        _entry = new GroupJoiner(
             Node, new GroupClient(connector, context.Time), IPEndPoint.Parse(address), options.Managers,
             context.Logging.For("Managers.GroupEntry"));
         Receiver = new PeerReceiver(() => Node.Status, Node.ReceiveAsync, new PeerOptions())
         {
-            Introduced = Transport.Introduce, Connected = Transport.Connect, IsManager = IsManager,
+            AddressAnnounced = Transport.AddAddress, Connected = Transport.Connect, IsManager = IsManager,
         };
     }
 
@@ -78,7 +78,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public PeerTransport Transport { get; }
 
-    public KeyFollower Keys { get; }
+    public KeyReconciler Keys { get; }
 
     public HistoryStore History { get; }
 
@@ -98,7 +98,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     /// <summary>This member was permanently removed from the group, so its log may be deleted.</summary>
     public bool WasRemoved { get; private set; }
 
-    public bool IsAlone => Node.Status is { Membership.Members: [var only], Self: var self } && only.Id == self;
+    public bool IsOnlyMember => Node.Status is { Membership.Members: [var only], Self: var self } && only.Id == self;
 
     /// <summary>Null unless this manager is the leader.</summary>
     public Dispatcher? Dispatcher => _leaderLoops?.Dispatcher;
@@ -107,7 +107,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     public string LeaderAddress => RemoteLeaderAddress(Node.Status);
 
     /// <summary>The <c>ip:port</c> of the other managers, according to this manager's log.</summary>
-    public IEnumerable<string> Others
+    public IEnumerable<string> OtherManagers
     {
         get
         {
@@ -175,7 +175,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     }
 
     /// <summary>Whether a node with a manager's certificate is still a manager, according to this replica.</summary>
-    public bool IsManager(PeerIdentity peer) => ManagerRecognition.Has(Node.Status, Store.Current, peer.NodeId);
+    public bool IsManager(PeerIdentity peer) => ManagerRecognition.IsManager(Node.Status, Store.Current, peer.NodeId);
 
     public async ValueTask DisposeAsync()
     {
@@ -191,7 +191,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     private async Task MaintainMembershipAsync(CancellationToken ct)
     {
-        if (await _entry.UntilRemovedAsync(ct))
+        if (await _entry.RunUntilRemovedAsync(ct))
         {
             WasRemoved = true;
             _removed();
@@ -224,20 +224,20 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     {
         using var client = new HistoryClient(ClusterConnector.ForNode(identity, _context.Time), _context.Time);
         await new HistoryReplication(
-            History, () => _leaderLoops is null ? new(false, [LeaderAddress]) : new(true, [.. Others]),
+            History, () => _leaderLoops is null ? new(false, [LeaderAddress]) : new(true, [.. OtherManagers]),
             client.FetchAsync, _context.Time, _context.Logging.For("Histories.HistoryReplication")).RunAsync(ct);
     }
 
     private async Task LeadAsync(NodeStreams streams, CancellationToken ct)
     {
-        while (await Node.LeadAsync(ct) is { } leadership)
+        while (await Node.AwaitLeadershipAsync(ct) is { } leadership)
         {
-            LogLeads(_logger, leadership.Term);
+            LogBecameLeader(_logger, leadership.Term);
             _leaderLoops = new LeaderLoops(leadership, Store, Node, History, _context);
             await _leaderLoops.RunAsync(streams, ct);
             _leaderLoops = null;
             ct.ThrowIfCancellationRequested();
-            LogLeadsNoMore(_logger, leadership.Term, leadership.EndReason);
+            LogLostLeadership(_logger, leadership.Term, leadership.EndReason);
         }
         // Raft has shut down, and its own loop logs the cause.
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
@@ -247,8 +247,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     private static partial void LogNotReady(ILogger logger, string why);
 
     [LoggerMessage(LogLevel.Information, "this manager is now the leader, in term {Term}")]
-    private static partial void LogLeads(ILogger logger, ulong term);
+    private static partial void LogBecameLeader(ILogger logger, ulong term);
 
     [LoggerMessage(LogLevel.Information, "this manager is no longer the leader; it was leader in term {Term}: {Why}")]
-    private static partial void LogLeadsNoMore(ILogger logger, ulong term, string why);
+    private static partial void LogLostLeadership(ILogger logger, ulong term, string why);
 }

@@ -11,7 +11,7 @@ namespace Orchestrator.Executable.Composition;
 internal static class NodeSetup
 {
     /// <exception cref="ApiException">an address is malformed, or the user must specify one</exception>
-    public static AddressChoice Choose(string listen, string advertise, HostContext context) => AsBadRequest(() =>
+    public static AddressChoice ChooseAddresses(string listen, string advertise, HostContext context) => AsBadRequest(() =>
     {
         var requested = advertise.Length > 0 ? advertise : context.Options.Advertise;
         return AddressChoice.From(listen, requested, context.Options.Listen, AddressChoice.OfThisHost());
@@ -23,10 +23,10 @@ internal static class NodeSetup
 
     /// <summary>For a joining host. Returns null if the address is to be detected later.</summary>
     /// <exception cref="ApiException">an address is malformed</exception>
-    public static AddressChoice? ChooseLater(string listen, string advertise, HostContext context)
+    public static AddressChoice? ChooseForJoin(string listen, string advertise, HostContext context)
     {
         if (advertise.Length > 0)
-            return Choose(listen, advertise, context);
+            return ChooseAddresses(listen, advertise, context);
         return AsBadRequest<AddressChoice?>(() =>
         {
             AddressChoice.Check(listen, context.Options.Listen, AddressChoice.OfThisHost());

@@ -26,24 +26,24 @@ internal sealed class RunningManager : IAsyncDisposable
     private readonly StreamBroker _streams;
     private readonly UsageRelay _usageRelay;
     private readonly CancellationTokenSource _stopping = new();
-    private ManagerReplica? _role;
+    private ManagerReplica? _replica;
 
     private RunningManager(ClusterServer server, string address, LiveIdentity identity, HostContext context)
     {
         (_server, Address, _context) = (server, address, context);
         _inviter = new StreamInviter(
-            identity, context.Time, () => Role.Dispatcher, () => Role.LeaderAddress,
+            identity, context.Time, () => Replica.Dispatcher, () => Replica.LeaderAddress,
             node => node == identity.Current.NodeId ? LocalAddress : Address);
         _streams = new StreamBroker(_inviter.InviteAsync, context.Time, context.Ids);
         Streams = new NodeStreams(_streams);
-        _usageRelay = new UsageRelay(identity, context.Time, () => Role.LeaderAddress);
-        Usage = new UsageSource(() => Role.Dispatcher, _usageRelay);
-        var relay = new LogRelay(identity, context.Time, () => Role.LeaderAddress);
+        _usageRelay = new UsageRelay(identity, context.Time, () => Replica.LeaderAddress);
+        Usage = new UsageSource(() => Replica.Dispatcher, _usageRelay);
+        var relay = new LogRelay(identity, context.Time, () => Replica.LeaderAddress);
         Output = new TaskOutput(new TaskStreams(_streams, context.Time, (tasks, options, ct) =>
-            Role.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
+            Replica.Dispatcher?.Logs.ReadAsync(tasks, options, ct) ?? relay.ReadAsync(tasks, options, ct)));
     }
 
-    public ManagerReplica Role => _role ?? throw new InvariantException(
+    public ManagerReplica Replica => _replica ?? throw new InvariantException(
         "a manager's role starts right after its listener");
 
     public TaskOutput Output { get; }
@@ -68,15 +68,15 @@ internal sealed class RunningManager : IAsyncDisposable
     {
         var logger = context.Logging.For("Roles.RunningManager");
         DispatchingEndpoints.Map(
-            routes, store, () => self()?._role?.Dispatcher, () => self()?._role?.LeaderAddress ?? "", context.Time);
+            routes, store, () => self()?._replica?.Dispatcher, () => self()?._replica?.LeaderAddress ?? "", context.Time);
         LeaderEndpoint.Map(
-            routes, (term, ct) => self()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
+            routes, (term, ct) => self()?._replica?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
         StreamEndpoint.Map(routes, () => self()?._streams);
-        GroupEndpoints.Map(routes, () => self()?._role?.Admission);
-        HistoryEndpoint.Map(routes, () => self()?._role?.History, peer => self()?._role?.IsManager(peer) ?? false);
-        PeerEndpoint.Map(routes, () => self()?._role?.Receiver, logger);
+        GroupEndpoints.Map(routes, () => self()?._replica?.Admission);
+        HistoryEndpoint.Map(routes, () => self()?._replica?.History, peer => self()?._replica?.IsManager(peer) ?? false);
+        PeerEndpoint.Map(routes, () => self()?._replica?.Receiver, logger);
         PeerLinksEndpoint.Map(
-            routes, () => self()?._role?.Node.Status, peer => self()?._role?.IsManager(peer) ?? false, context.Time);
+            routes, () => self()?._replica?.Node.Status, peer => self()?._replica?.IsManager(peer) ?? false, context.Time);
     }
 
     /// <summary>Listens on the cluster port, and then starts the Raft replica.</summary>
@@ -93,7 +93,7 @@ internal sealed class RunningManager : IAsyncDisposable
         self = new RunningManager(server, options.Addresses.AdvertisedFrom(server.EndPoint), identity, context);
         try
         {
-            self._role = ManagerReplica.Start(store, self.Address, options, identity, context, self.Streams);
+            self._replica = ManagerReplica.Start(store, self.Address, options, identity, context, self.Streams);
             return self;
         }
         catch
@@ -107,13 +107,13 @@ internal sealed class RunningManager : IAsyncDisposable
     public Stream? TryConnectLocally(string id, NodeId node) => _streams.TryConnectLocally(id, node, _stopping.Token);
 
     /// <summary>Waits briefly until the node is ready, so that a new cluster shows its first node as ready.</summary>
-    public async Task UntilReadyAsync(NodeId node, CancellationToken ct)
+    public async Task WaitUntilReadyAsync(NodeId node, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(ReadyTimeout, _context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
-            await foreach (var change in Role.Store.WatchAsync(0, linked.Token))
+            await foreach (var change in Replica.Store.WatchAsync(0, linked.Token))
                 if (change.Snapshot.Node(node) is { IsReady: true })
                     return;
         }
@@ -129,8 +129,8 @@ internal sealed class RunningManager : IAsyncDisposable
         await _server.DisposeAsync();
         _inviter.Dispose();
         _usageRelay.Dispose();
-        if (_role is not null)
-            await _role.DisposeAsync();
+        if (_replica is not null)
+            await _replica.DisposeAsync();
     }
 }
 

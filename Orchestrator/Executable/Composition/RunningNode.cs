@@ -58,9 +58,9 @@ internal sealed class RunningNode : IAsyncDisposable
     public ImmutableArray<string> KnownManagers => Agent.Managers;
 
     public RoleStep NextRoleStep() => new RoleDecision(
-        Identity.Current.Role, Agent.WantedRole, Manager is not null, Manager is { Role.WasRemoved: true })
+        Identity.Current.Role, Agent.DesiredRole, Manager is not null, Manager is { Replica.WasRemoved: true })
     {
-        HasLostData = Manager is { Role.Node.Status.LostData.Length: > 0 },
+        HasLostData = Manager is { Replica.Node.Status.LostData.Length: > 0 },
     }.Next();
 
     /// <summary>The node description that the runtime last reported.</summary>
@@ -101,11 +101,11 @@ internal sealed class RunningNode : IAsyncDisposable
             DaemonVersion = HostDescription.Version,
             Managers = node.Manager is { } manager ? [manager.LocalAddress] : [.. node.State.Managers],
             LocalManager = node.Manager?.LocalAddress,
-            HeardManagers = [.. node.Manager?.Role.Others ?? [], .. node.State.Managers],
+            BootstrapManagers = [.. node.Manager?.Replica.OtherManagers ?? [], .. node.State.Managers],
             GuestSocket = Path.Combine(context.Paths.Networks, HelperOptions.GuestFile),
             NodeRemoved = events.Removed,
             Seal = context.Seal,
-            MayTrust = roots => membership?.Manager?.Role.Keys.HasStored(roots) ?? true,
+            MayTrust = roots => membership?.Manager?.Replica.Keys.HasStored(roots) ?? true,
             SaveIdentity = events.SaveIdentity,
             IdentityChanged = events.IdentityChanged,
         };
@@ -155,7 +155,7 @@ internal sealed class RunningNode : IAsyncDisposable
     {
         try
         {
-            await _runtime.KeepNetworksAsync([], ct);
+            await _runtime.ReconcileNetworksAsync([], ct);
         }
         finally
         {
@@ -163,13 +163,13 @@ internal sealed class RunningNode : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc cref="Agent.ReadUseAsync"/>
-    public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => Agent.ReadUseAsync(ct);
+    /// <inheritdoc cref="Agent.ReadUsageAsync"/>
+    public Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) => Agent.ReadUsageAsync(ct);
 
     public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
 
-    /// <inheritdoc cref="NodeNetwork.ExamineAsync"/>
-    public Task<NetworkFacts?> ExamineNetworksAsync(CancellationToken ct) => _network.ExamineAsync(ct);
+    /// <inheritdoc cref="NodeNetwork.DiagnoseAsync"/>
+    public Task<NetworkFacts?> DiagnoseNetworksAsync(CancellationToken ct) => _network.DiagnoseAsync(ct);
 
     /// <summary>Permanently stops this node's tasks before it leaves.</summary>
     /// <exception cref="RuntimeException">the runtime does not respond</exception>
@@ -180,7 +180,7 @@ internal sealed class RunningNode : IAsyncDisposable
 
     /// <summary>Switches between manager and worker. The agent keeps running.</summary>
     /// <param name="manager">now owned by this node; the caller takes ownership of the previous one</param>
-    public void Become(StoredNode state, RunningManager? manager) => (_state, _manager) = (state, manager);
+    public void SetRole(StoredNode state, RunningManager? manager) => (_state, _manager) = (state, manager);
 
     public async ValueTask DisposeAsync()
     {

@@ -54,7 +54,7 @@ internal static partial class RuntimeFactory
     public static LocalNetworks NetworksOf(HostContext context) => new(
         new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time)
         {
-            AnswerTimeout = LocalNetworks.ListLimit,
+            ResponseTimeout = LocalNetworks.ListTimeout,
         },
         context.Logging.For("Roles.LocalNetworks"));
 
@@ -78,7 +78,7 @@ internal static partial class RuntimeFactory
         }
         catch (NetworkException e)
         {
-            throw new RuntimeException(RuntimeFailure.NotYet, $"network: {e.Message}", e);
+            throw new RuntimeException(RuntimeFailure.Pending, $"network: {e.Message}", e);
         }
     }
 

@@ -6,9 +6,9 @@ using Orchestrator.Manager.Usage;
 namespace Orchestrator.Executable.Composition;
 
 /// <summary>Reads the leader's usage snapshot for the API.</summary>
-/// <param name="leading">null unless this manager is the leader</param>
-internal sealed class UsageSource(Func<Dispatcher?> leading, UsageRelay relay) : IUsageSource
+/// <param name="getDispatcher">null unless this manager is the leader</param>
+internal sealed class UsageSource(Func<Dispatcher?> getDispatcher, UsageRelay relay) : IUsageSource
 {
     public Task<UsageSnapshot> ReadAsync(CancellationToken ct) =>
-        leading() is { } dispatcher ? Task.FromResult(dispatcher.Usage) : relay.ReadAsync(ct);
+        getDispatcher() is { } dispatcher ? Task.FromResult(dispatcher.Usage) : relay.ReadAsync(ct);
 }

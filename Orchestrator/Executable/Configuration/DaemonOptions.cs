@@ -95,7 +95,7 @@ public sealed record DaemonOptions
     /// <summary>Resources other than CPU and memory, in addition to those that the Docker engine reports.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
-    /// <summary>See <see cref="NodeAllowances"/>.</summary>
+    /// <summary>See <see cref="HostAccessSetting"/>.</summary>
     public AgentAbilities AllowedHostAccess { get; init; }
 
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
@@ -111,7 +111,7 @@ public sealed record DaemonOptions
     public InsecureRegistries InsecureRegistries { get; init; } = new();
 
     /// <summary>In the syntax of <see cref="LogLevels"/>.</summary>
-    public string LogLevel { get; init; } = LogLevels.Usual;
+    public string LogLevel { get; init; } = LogLevels.Default;
 
     public LogFormat LogFormat { get; init; }
 
@@ -132,7 +132,7 @@ public sealed record DaemonOptions
     public static DaemonOptions From(OptionSources sources, string machineName)
     {
         var defaults = new DaemonOptions();
-        var hosts = Many(sources, "hosts", OptionValues.ApiHost).ToArray();
+        var hosts = ParseList(sources, "hosts", OptionValues.ApiHost).ToArray();
         var options = new DaemonOptions
         {
             DataDirectory = Path.GetFullPath(Scalar(sources, "data-dir") ?? defaults.DataDirectory),
@@ -141,7 +141,7 @@ public sealed record DaemonOptions
             TcpHosts = [.. hosts.Where(host => !host.IsTls).Select(host => host.Address)],
             TlsHosts = [.. hosts.Where(host => host.IsTls).Select(host => host.Address)],
             MetricsAddress = Parse(sources, "metrics-addr", OptionValues.MetricsEndPoint),
-            ServesWebUi = Scalar(sources, "ui-addr") != OptionValues.Nowhere,
+            ServesWebUi = Scalar(sources, "ui-addr") != OptionValues.Disabled,
             WebUiAddress = Parse(sources, "ui-addr", OptionValues.WebUiEndPoint),
             WebUiUrl = Parse(sources, "ui-url", OptionValues.WebAddress),
             TlsCertificate = Scalar(sources, "tls-cert"),
@@ -155,16 +155,16 @@ public sealed record DaemonOptions
             Runtime = Parse(sources, "runtime", text => (RuntimeChoice?)OptionValues.OneOf<RuntimeChoice>(text))
                 ?? defaults.Runtime,
             DockerSocket = Parse(sources, "docker-host", OptionValues.DockerSocket) ?? defaults.DockerSocket,
-            EngineLabels = StringMap.Empty.SetItems(Many(sources, "engine-labels", OptionValues.Label)),
-            Reserve = ResourceOptions.Sum(Many(sources, "reserve", ResourceOptions.Reserve)),
+            EngineLabels = StringMap.Empty.SetItems(ParseList(sources, "engine-labels", OptionValues.Label)),
+            Reserve = ResourceOptions.Sum(ParseList(sources, "reserve", ResourceOptions.Reserve)),
             GenericResources =
-                ResourceOptions.Checked(Many(sources, "generic-resources", ResourceOptions.Generic)),
-            AllowedHostAccess = Many(sources, "allow-host-access", NodeAllowances.Parse)
+                ResourceOptions.Checked(ParseList(sources, "generic-resources", ResourceOptions.Generic)),
+            AllowedHostAccess = ParseList(sources, "allow-host-access", HostAccessSetting.Parse)
                 .Aggregate(AgentAbilities.None, (all, ability) => all | ability),
             MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
             MinFreeMemory = Threshold(sources, "min-free-memory") ?? defaults.MinFreeMemory,
             ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,
-            InsecureRegistries = new([.. Many(sources, "insecure-registries", OptionValues.InsecureRegistry)]),
+            InsecureRegistries = new([.. ParseList(sources, "insecure-registries", OptionValues.InsecureRegistry)]),
             LogLevel = Parse(sources, "log-level", text => new LogLevels(text).ToString()) ?? defaults.LogLevel,
             LogFormat = Parse(sources, "log-format", text => (LogFormat?)OptionValues.OneOf<LogFormat>(text))
                 ?? defaults.LogFormat,
@@ -213,13 +213,13 @@ public sealed record DaemonOptions
             return default;
         if (setting.Values is not [var value])
             throw new OptionException($"{setting.Source}: expected one value, got {setting.Values.Length}");
-        return Checked(setting, value, parse);
+        return ParseValue(setting, value, parse);
     }
 
-    private static IEnumerable<T> Many<T>(OptionSources sources, string name, Func<string, T> parse) =>
-        sources.Find(name) is { } setting ? setting.Values.Select(value => Checked(setting, value, parse)) : [];
+    private static IEnumerable<T> ParseList<T>(OptionSources sources, string name, Func<string, T> parse) =>
+        sources.Find(name) is { } setting ? setting.Values.Select(value => ParseValue(setting, value, parse)) : [];
 
-    private static T Checked<T>(Setting setting, string value, Func<string, T> parse)
+    private static T ParseValue<T>(Setting setting, string value, Func<string, T> parse)
     {
         try
         {

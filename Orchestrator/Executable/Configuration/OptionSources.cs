@@ -34,7 +34,7 @@ public sealed record OptionSources(
         try
         {
             using var document = JsonDocument.Parse(
-                SavedText.Decode(System.IO.File.ReadAllBytes(path)),
+                TextFile.Decode(System.IO.File.ReadAllBytes(path)),
                 new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
             return Read(document.RootElement, path, knownNames);
         }

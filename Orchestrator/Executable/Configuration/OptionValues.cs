@@ -13,7 +13,7 @@ internal static class OptionValues
     private const int HookPort = 9324;
 
     /// <summary>The value that disables a listener.</summary>
-    public const string Nowhere = "none";
+    public const string Disabled = "none";
 
     private const int MaxHostname = 253;
     private const int MinSnapshotEntries = 100;
@@ -51,10 +51,10 @@ internal static class OptionValues
 
     public static IPEndPoint MetricsEndPoint(string text) => EndPoint(text, MetricsPort);
 
-    /// <returns>null for <see cref="Nowhere"/></returns>
-    public static IPEndPoint? WebUiEndPoint(string text) => text == Nowhere ? null
-        : IPEndPoint.TryParse(text, out _) ? EndPoint(text, Defaults.PagePort)
-        : throw new FormatException($"expected an IP address, IP:PORT, or {Nowhere}");
+    /// <returns>null for <see cref="Disabled"/></returns>
+    public static IPEndPoint? WebUiEndPoint(string text) => text == Disabled ? null
+        : IPEndPoint.TryParse(text, out _) ? EndPoint(text, Defaults.WebUiPort)
+        : throw new FormatException($"expected an IP address, IP:PORT, or {Disabled}");
 
     /// <summary><c>https://swarm.example.com/</c>; always ends with a slash.</summary>
     public static Uri WebAddress(string text) =>

@@ -42,7 +42,7 @@ internal static class ResourceOptions
     {
         var equals = text.IndexOf('=', StringComparison.Ordinal);
         var (kind, value) = equals < 0 ? (text, "") : (text[..equals], text[(equals + 1)..]);
-        if (!IsName(kind) || !(IsName(value) || (DevicePath.Is(value) && IsName(value.Replace('/', '-')))))
+        if (!IsName(kind) || !(IsName(value) || (DevicePath.IsValid(value) && IsName(value.Replace('/', '-')))))
             throw new FormatException("expected KIND=NUMBER, KIND=NAME or KIND=DEVICE, such as ssd=3, gpu=uuid1 or "
                 + $"tty=/dev/ttyS0; each part may have up to {MaxLength} letters, digits and the characters -_.:");
         return long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var count)

@@ -47,7 +47,7 @@ public sealed class StoredNodeFile(string dataDirectory)
     /// <summary>The record of a membership that was ended on purpose. It prevents an unattended join.</summary>
     public string FormerPath { get; } = Path.Combine(dataDirectory, "former-node.json");
 
-    /// <summary>Checks in the order of <see cref="Retire"/>, so a concurrent rename cannot hide both files.</summary>
+    /// <summary>Checks in the order of <see cref="MarkLeft"/>, so a concurrent rename cannot hide both files.</summary>
     public bool IsNewHost => !File.Exists(_path) && !File.Exists(FormerPath);
 
     public bool HasLeft => !File.Exists(_path) && File.Exists(FormerPath);
@@ -80,7 +80,7 @@ public sealed class StoredNodeFile(string dataDirectory)
     public void Remove() => DurableFile.Remove(_path);
 
     /// <summary>Removes the membership and records its end in one step, which also works on a full disk.</summary>
-    public void Retire()
+    public void MarkLeft()
     {
         if (File.Exists(_path))
             File.Move(_path, FormerPath, overwrite: true);

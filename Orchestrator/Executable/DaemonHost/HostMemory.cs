@@ -10,12 +10,12 @@ internal static class HostMemory
     /// <param name="dataDirectory">keeps the directories of several daemons on one machine separate</param>
     /// <returns>a path that may not exist yet; empty if this host has no suitable file system</returns>
     public static string Find(string dataDirectory) => Candidates.Where(IsInMemory)
-        .Select(place => Path.Combine(place, $"swarmnet-files-{StableHash.Of(dataDirectory):x16}"))
+        .Select(path => Path.Combine(path, $"swarmnet-files-{StableHash.Of(dataDirectory):x16}"))
         .FirstOrDefault() ?? "";
 
-    private static bool IsInMemory(string place)
+    private static bool IsInMemory(string path)
     {
-        var existing = Directory.Exists(place) ? place : Path.GetDirectoryName(place)!;
+        var existing = Directory.Exists(path) ? path : Path.GetDirectoryName(path)!;
         return Directory.Exists(existing) && new DriveInfo(existing).DriveFormat is "tmpfs" or "ramfs";
     }
 }

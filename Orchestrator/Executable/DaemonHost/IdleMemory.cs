@@ -46,7 +46,7 @@ internal static class IdleMemory
         {
             var now = GC.GetTotalAllocatedBytes();
             var last = GC.GetGCMemoryInfo();
-            if (IsWorthIt(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes, lightLoad))
+            if (ShouldCollect(before, now, collected, last.HeapSizeBytes - last.FragmentedBytes, lightLoad))
             {
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
                 _ = LibC.malloc_trim(0);
@@ -61,7 +61,7 @@ internal static class IdleMemory
     /// <param name="now">bytes allocated until now</param>
     /// <param name="collected">bytes allocated until memory was last returned</param>
     /// <param name="heap">bytes that survived the last collection of any generation</param>
-    internal static bool IsWorthIt(long before, long now, long collected, long heap, long lightLoad) =>
+    internal static bool ShouldCollect(long before, long now, long collected, long heap, long lightLoad) =>
         now - before < (heap < SmallHeap ? lightLoad : IdleAllocation)
         && now - collected > Math.Clamp(heap / 2, MinGarbage, MaxGarbage);
 }

@@ -56,7 +56,7 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
         catch (ProposalException exception) when (exception.Failure == ProposalFailure.ShuttingDown)
         {
             // Raft has shut down, and its own loop logs the root cause.
-            LogWithoutLog(logger, name);
+            LogRaftStopped(logger, name);
         }
         catch (Exception exception)
         {
@@ -66,7 +66,7 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
     }
 
     [LoggerMessage(LogLevel.Information, "the loop '{Name}' stopped because the Raft log shut down")]
-    private static partial void LogWithoutLog(ILogger logger, string name);
+    private static partial void LogRaftStopped(ILogger logger, string name);
 
     [LoggerMessage(LogLevel.Critical, "the loop '{Name}' failed")]
     private static partial void LogFailed(ILogger logger, string name, Exception exception);

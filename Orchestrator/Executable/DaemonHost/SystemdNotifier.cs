@@ -47,7 +47,7 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
             if (healthy)
                 Send("WATCHDOG=1");
             else if (wasHealthy)
-                BeatWithheld(watchdogPeriod);
+                LogUnhealthy(watchdogPeriod);
             wasHealthy = healthy;
         }
         while (await timer.WaitForNextTickAsync(ct));
@@ -77,7 +77,7 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
-            NotSent(message.Split('\n')[0], e.Message);
+            LogSendFailed(message.Split('\n')[0], e.Message);
         }
     }
 
@@ -89,9 +89,9 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
     }
 
     [LoggerMessage(LogLevel.Warning, "Cannot send {Message} to systemd: {Reason}")]
-    private partial void NotSent(string message, string reason);
+    private partial void LogSendFailed(string message, string reason);
 
     [LoggerMessage(LogLevel.Critical,
         "The daemon is unhealthy and stopped its watchdog heartbeats. systemd will restart it within {Period}")]
-    private partial void BeatWithheld(TimeSpan period);
+    private partial void LogUnhealthy(TimeSpan period);
 }

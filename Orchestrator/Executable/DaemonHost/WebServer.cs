@@ -59,7 +59,7 @@ internal static class WebServer
     }
 
     /// <summary>Bounds the cost of slow, idle and very many clients.</summary>
-    public static void Limit(KestrelServerLimits limits)
+    public static void ApplyLimits(KestrelServerLimits limits)
     {
         limits.MaxConcurrentConnections = MaxConnections;
         limits.MaxRequestBufferSize = ConnectionBuffer;
@@ -68,7 +68,7 @@ internal static class WebServer
     }
 
     /// <summary>For external clients that send credentials: plain HTTP on loopback, otherwise TLS.</summary>
-    public static void ListenForSecrets(
+    public static void ListenSecurely(
         this KestrelServerOptions kestrel, IPEndPoint address, WebCertificate certificate) =>
         kestrel.Listen(address, listen =>
         {
@@ -84,9 +84,9 @@ internal static class WebServer
             }
         });
 
-    /// <param name="what">the prefix of the error message, such as <c>--ui-addr: cannot …</c></param>
+    /// <param name="errorPrefix">the prefix of the error message, such as <c>--ui-addr: cannot …</c></param>
     /// <exception cref="OptionException">listening failed; the application has been disposed</exception>
-    public static async Task StartAsync(this WebApplication application, string what)
+    public static async Task StartAsync(this WebApplication application, string errorPrefix)
     {
         try
         {
@@ -95,7 +95,7 @@ internal static class WebServer
         catch (Exception exception) when (exception is IOException or SocketException)
         {
             await application.DisposeAsync();
-            throw new OptionException($"{what}: {exception.Message}");
+            throw new OptionException($"{errorPrefix}: {exception.Message}");
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
     /// <summary>The known managers are tried first for this long. Most elections end within it.</summary>
     private static readonly TimeSpan SessionGrace = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan ExamineTimeout = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan DiagnoseTimeout = TimeSpan.FromSeconds(8);
 
     private readonly LocalNode _node;
     private readonly HostContext _context;
@@ -55,7 +55,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         if (context.Options.Discovery is not { } settings)
             return null;
         var discovery = new NodeDiscovery(node, settings, context);
-        node.ExamineDiscovery = discovery.ExamineAsync;
+        node.DiagnoseDiscovery = discovery.DiagnoseAsync;
         discovery._loops.Start("discovery", discovery.RunAsync);
         if (discovery._registration is { } registration)
             discovery._loops.Start("registration", registration.RunAsync);
@@ -111,7 +111,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         : null;
 
     /// <summary>Queries the source for a diagnosis, so that a fault is found before a node depends on it.</summary>
-    private async Task<DiscoveryFacts> ExamineAsync(CancellationToken ct)
+    private async Task<DiscoveryFacts> DiagnoseAsync(CancellationToken ct)
     {
         var joins = _context.Options.JoinTokenFile is not null;
         var facts = new DiscoveryFacts
@@ -122,12 +122,12 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
             SearchProblem = _searching.Problem,
             RegistrationProblem = _registration?.Problem ?? "",
         };
-        using var timer = new CancellationTokenSource(ExamineTimeout, _context.Time);
+        using var timer = new CancellationTokenSource(DiagnoseTimeout, _context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
             var listed = await _source.ListAsync(linked.Token);
-            return facts with { Addresses = listed.Addresses.Length, Ignored = listed.Ignored };
+            return facts with { AddressCount = listed.Addresses.Length, Ignored = listed.Ignored };
         }
         catch (DiscoveryException e)
         {
@@ -135,7 +135,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return facts with { Error = $"no response within {ExamineTimeout.TotalSeconds:0} s" };
+            return facts with { Error = $"no response within {DiagnoseTimeout.TotalSeconds:0} s" };
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search
                 await node.Agent.TryCatchUpAsync(address, ct);
             return ManagerProbe.FailureOf(e);
         }
-        if (node.Manager?.Role is { Node.Status.Membership.Members: { IsEmpty: false } members } replica)
+        if (node.Manager?.Replica is { Node.Status.Membership.Members: { IsEmpty: false } members } replica)
         {
             var known = members.Where(member => member.Node == peer.NodeId.Value).ToArray();
             // A restored backup has the same CA. Its leader would demote this manager, which would erase its log.

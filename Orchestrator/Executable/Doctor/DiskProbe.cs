@@ -20,7 +20,7 @@ internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
         {
             var drive = new DriveInfo(directory);
             facts = facts with { FreeBytes = drive.AvailableFreeSpace, TotalBytes = drive.TotalSize };
-            return facts with { Flush = await Measuring(directory).WaitAsync(ProbeTimeout, time, ct) };
+            return facts with { Flush = await SharedMeasurement(directory).WaitAsync(ProbeTimeout, time, ct) };
         }
         catch (Exception exception) when (exception is LogException or IOException or UnauthorizedAccessException)
         {
@@ -33,7 +33,7 @@ internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
     }
 
     /// <summary>Concurrent callers share one measurement, so that a hung disk blocks only one thread.</summary>
-    private Task<TimeSpan> Measuring(string directory)
+    private Task<TimeSpan> SharedMeasurement(string directory)
     {
         lock (_lock)
             return _measuring = _measuring is { IsCompleted: false } ? _measuring : MeasureAsync(directory);

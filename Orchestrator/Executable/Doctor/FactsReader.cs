@@ -36,10 +36,10 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         Disconnection = membership?.Agent.SessionFailure is { } failure
             ? new DisconnectionFacts(failure.Manager, failure.Error, failure.IsClone)
             : null,
-        LostAddress = await LostAddressAsync(membership, ct),
+        StaleAddress = await LostAddressAsync(membership, ct),
         Group = membership?.Manager is { } manager
             ? await GroupAsync(
-                manager.Role.Node.Status, ClusterConnector.ForNode(membership.Identity, context.Time), ct)
+                manager.Replica.Node.Status, ClusterConnector.ForNode(membership.Identity, context.Time), ct)
             : null,
         Networks = membership is null ? null : await NetworksAsync(membership, ct),
         Firewalls = membership is null ? [] : await FirewallProbe.ReadAsync(membership, context.Time, ct),
@@ -56,7 +56,7 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
     {
         try
         {
-            return await membership.ExamineNetworksAsync(ct).WaitAsync(NetworkTimeout, context.Time, ct);
+            return await membership.DiagnoseNetworksAsync(ct).WaitAsync(NetworkTimeout, context.Time, ct);
         }
         catch (Exception exception) when (exception is NetworkException or TimeoutException)
         {
@@ -78,15 +78,15 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
     private async Task<PeerFacts> PeerAsync(
         PeerStatus peer, MemberId self, ClusterConnector connector, CancellationToken ct)
     {
-        var response = await new PeerProbe(connector, context.Time).AskAsync(peer.Member.Address, ct);
+        var response = await new PeerProbe(connector, context.Time).QueryAsync(peer.Member.Address, ct);
         return new PeerFacts
         {
             Address = peer.Member.Address,
             IsReachable = peer.IsReachable,
             Problem = peer.Problem,
-            Answer = response is null
+            Probe = response is null
                 ? null
-                : new PeerAnswer(response.Links.Reached.Contains(self.Value), response.Ahead, response.RoundTrip),
+                : new PeerAnswer(response.Links.Reached.Contains(self.Value), response.ClockOffset, response.RoundTrip),
         };
     }
 

@@ -48,7 +48,7 @@ internal sealed partial class Daemon(HostContext context)
         }
         catch (Exception exception)
         {
-            LogDefect(_logger, exception);
+            LogInternalError(_logger, exception);
             return 1;
         }
         if (!context.Fatal.Task.IsCompleted)
@@ -69,7 +69,7 @@ internal sealed partial class Daemon(HostContext context)
         await using var auditing = new LoopGroup(context, _logger); // stops after the listeners
         auditing.Start("audit", context.Audit!.RunAsync);
         using var gauges = ProcessGauges.Create();
-        var exportsTelemetry = TelemetryExport.IsWanted(Environment.GetEnvironmentVariable);
+        var exportsTelemetry = TelemetryExport.IsEnabled(Environment.GetEnvironmentVariable);
         using var sockets = new ApiSockets();
         await sockets.OpenAsync(context);
         await using var node = new LocalNode(context);
@@ -186,7 +186,7 @@ internal sealed partial class Daemon(HostContext context)
     private static partial void LogCannotStart(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Critical, "exiting because of a bug in swarmnet")]
-    private static partial void LogDefect(ILogger logger, Exception exception);
+    private static partial void LogInternalError(ILogger logger, Exception exception);
 
     [LoggerMessage(LogLevel.Critical, "exiting because of an error: {Reason}")]
     private static partial void LogFatal(ILogger logger, string reason);

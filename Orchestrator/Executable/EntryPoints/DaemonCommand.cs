@@ -26,7 +26,7 @@ internal static class DaemonCommand
                 "IP:PORT of an additional listener that serves only /metrics for Prometheus (default: disabled)"),
             ["ui-addr"] = SettingFlag(FlagSection.Listeners, "--ui-addr", "address",
                 "IP:PORT of the web UI, or none; non-loopback addresses use TLS "
-                    + $"(default 127.0.0.1:{Defaults.PagePort})"),
+                    + $"(default 127.0.0.1:{Defaults.WebUiPort})"),
             ["ui-url"] = SettingFlag(FlagSection.Listeners, "--ui-url", "url",
                 "Public URL of the web UI behind a reverse proxy"),
             ["tls-cert"] = SettingFlag(FlagSection.Listeners, "--tls-cert", "file",
@@ -123,7 +123,7 @@ internal static class DaemonCommand
         }
         finally
         {
-            HostLogging.End(logging);
+            HostLogging.Flush(logging);
         }
     }
 

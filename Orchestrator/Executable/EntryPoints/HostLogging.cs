@@ -33,10 +33,10 @@ public static class HostLogging
     });
 
     /// <summary>Flushes the logs: standard error first and completely, then the collector with a timeout.</summary>
-    public static void End(ILoggerFactory logging)
+    public static void Flush(ILoggerFactory logging)
     {
-        var ending = new Thread(logging.Dispose) { IsBackground = true };
-        ending.Start();
-        ending.Join(TelemetryExport.FlushTimeout);
+        var flushing = new Thread(logging.Dispose) { IsBackground = true };
+        flushing.Start();
+        flushing.Join(TelemetryExport.FlushTimeout);
     }
 }

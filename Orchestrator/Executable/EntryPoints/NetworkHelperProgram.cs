@@ -18,7 +18,7 @@ internal static class NetworkHelperProgram
         var trimming = IdleMemory.RunAsync(TimeProvider.System, IdleMemory.LightTraffic, stop.Token);
         try
         {
-            await Helper.RunAsync(arguments, ShimProcess.Silence);
+            await Helper.RunAsync(arguments, ShimProcess.CloseStandardStreams);
             return 0;
         }
         catch (Exception e)

@@ -60,7 +60,7 @@ internal static class ProxyProgram
             DropPrivileges(user);
         await server.StartAsync(log);
         if (options.Detaches)
-            ShimProcess.Silence();
+            ShimProcess.CloseStandardStreams();
 
         await using var demand = control.Demand = new DemandFeed(server.Held, time);
         using var ended = new CancellationTokenSource();

@@ -27,8 +27,8 @@ public static class SampleWeb
         }
 
         using var stop = new CancellationTokenSource();
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, End);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, End);
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
         try
         {
             await ServeAsync(port, output, stop.Token);
@@ -40,7 +40,7 @@ public static class SampleWeb
             return 1;
         }
 
-        void End(PosixSignalContext context)
+        void OnSignal(PosixSignalContext context)
         {
             context.Cancel = true;
             stop.Cancel();
@@ -57,15 +57,15 @@ public static class SampleWeb
         await output.WriteLineAsync($"listening on http://0.0.0.0:{bound}");
         await output.FlushAsync(ct);
 
-        using var room = new SemaphoreSlim(MaxConnections);
+        using var connectionLimit = new SemaphoreSlim(MaxConnections);
         var handlers = new HashSet<Task>();
         try
         {
             while (true)
             {
-                await room.WaitAsync(ct);
+                await connectionLimit.WaitAsync(ct);
                 handlers.RemoveWhere(handler => handler.IsCompleted);
-                handlers.Add(HandleAsync(await listener.AcceptAsync(ct), room, ct));
+                handlers.Add(HandleAsync(await listener.AcceptAsync(ct), connectionLimit, ct));
             }
         }
         catch (OperationCanceledException)
@@ -74,7 +74,7 @@ public static class SampleWeb
         }
     }
 
-    private static async Task HandleAsync(Socket socket, SemaphoreSlim room, CancellationToken ct)
+    private static async Task HandleAsync(Socket socket, SemaphoreSlim connectionLimit, CancellationToken ct)
     {
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(ct);
         try
@@ -101,7 +101,7 @@ public static class SampleWeb
         }
         finally
         {
-            room.Release();
+            connectionLimit.Release();
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed class ApiServer(WebApplication application, string socketPath) :
         var path = context.Options.SocketPath;
         var application = WebServer.Create(context.Logging, new ApiAuthenticator(api), kestrel =>
         {
-            WebServer.Limit(kestrel.Limits);
+            WebServer.ApplyLimits(kestrel.Limits);
             kestrel.ListenUnixSocket(path, Serve(ApiSocketKind.Own));
             foreach (var (socket, kind) in sockets.ForTasks)
                 kestrel.ListenUnixSocket(socket, Serve(kind));

@@ -29,10 +29,10 @@ internal static partial class MetricsServer
         });
         ApiApplication.MapMetrics(application, api);
         await application.StartAsync($"--metrics-addr: cannot serve metrics on {address}");
-        LogServes(context.Logging.For("Hosting.MetricsServer"), application.Urls.First());
+        LogListening(context.Logging.For("Hosting.MetricsServer"), application.Urls.First());
         return application;
     }
 
     [LoggerMessage(LogLevel.Information, "metrics are served on {Address}/metrics")]
-    private static partial void LogServes(ILogger logger, string address);
+    private static partial void LogListening(ILogger logger, string address);
 }

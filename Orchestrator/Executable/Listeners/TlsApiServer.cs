@@ -18,7 +18,7 @@ namespace Orchestrator.Executable.Listeners;
 internal sealed partial class TlsApiServer(WebApplication? application) : IAsyncDisposable
 {
     /// <summary>For the handshake, and again for a request's headers.</summary>
-    private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Also applies between the handshake and the first request.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
@@ -32,8 +32,8 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
         var connections = new ConnectionLimiter();
         var application = WebServer.Create(context.Logging, new RemoteAuthenticator(api), kestrel =>
         {
-            WebServer.Limit(kestrel.Limits);
-            kestrel.Limits.RequestHeadersTimeout = HeadTimeout;
+            WebServer.ApplyLimits(kestrel.Limits);
+            kestrel.Limits.RequestHeadersTimeout = HeadersTimeout;
             kestrel.Limits.KeepAliveTimeout = IdleTimeout;
             foreach (var address in context.Options.TlsHosts)
                 kestrel.Listen(address, listen =>
@@ -42,7 +42,7 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
                     listen.Use(connections.Wrap);
                     listen.UseHttps(new TlsHandshakeCallbackOptions
                     {
-                        HandshakeTimeout = HeadTimeout,
+                        HandshakeTimeout = HeadersTimeout,
                         OnConnection = client => new(certificates.For(client.Connection.LocalEndPoint)),
                     });
                     listen.Use(RawConnection.Middleware(ApiSocketKind.Own, context.Time));
@@ -54,7 +54,7 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
         api.TlsPort = new Uri(application.Urls.First()).Port;
         var logger = context.Logging.For("Hosting.TlsApiServer");
         foreach (var address in application.Urls)
-            LogServes(logger, address);
+            LogListening(logger, address);
         return new TlsApiServer(application);
     }
 
@@ -72,5 +72,5 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
     }
 
     [LoggerMessage(LogLevel.Information, "the API is served over TLS on {Address}")]
-    private static partial void LogServes(ILogger logger, string address);
+    private static partial void LogListening(ILogger logger, string address);
 }

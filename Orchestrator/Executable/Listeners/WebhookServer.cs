@@ -32,15 +32,15 @@ internal static partial class WebhookServer
             kestrel.Limits.MaxConcurrentConnections = MaxConnections;
             kestrel.Limits.MaxRequestBodySize = DeployWebhookHandler.MaxCallBody;
             kestrel.Limits.RequestHeadersTimeout = HeadersTimeout;
-            kestrel.ListenForSecrets(address, certificate);
+            kestrel.ListenSecurely(address, certificate);
         });
         ApiApplication.MapHooks(application, api, logger);
         await application.StartAsync($"--hook-addr: cannot serve deploy webhooks on {address}");
         api.HookAddress = WebServer.AddressOf(application, api.Node.Engine.Hostname).TrimEnd('/');
-        LogServes(logger, api.HookAddress);
+        LogListening(logger, api.HookAddress);
         return application;
     }
 
     [LoggerMessage(LogLevel.Information, "deploy webhooks are served on {Address}")]
-    private static partial void LogServes(ILogger logger, string address);
+    private static partial void LogListening(ILogger logger, string address);
 }

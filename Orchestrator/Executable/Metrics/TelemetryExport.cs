@@ -35,12 +35,12 @@ internal static partial class TelemetryExport
     private static readonly ImmutableArray<string> Protocols = ["grpc", "http/protobuf"];
 
     /// <exception cref="OptionException">a variable has an invalid value</exception>
-    public static bool IsWanted(Func<string, string?> variable)
+    public static bool IsEnabled(Func<string, string?> variable)
     {
         Check(Endpoint, text => Address(text) is not null, "the collector's URL, such as http://HOST:4317");
         Check(Protocol, text => Protocols.Contains(text), string.Join(" or ", Protocols));
         IntervalOf(variable);
-        return Sends(Metrics, variable) || Sends(Traces, variable);
+        return Exports(Metrics, variable) || Exports(Traces, variable);
 
         void Check(string setting, Func<string, bool> isValid, string expected)
         {
@@ -54,12 +54,12 @@ internal static partial class TelemetryExport
     public static async Task RunAsync(HostContext context, ApiContext api, CancellationToken ct)
     {
         Func<string, string?> variable = Environment.GetEnvironmentVariable;
-        using var traces = !Sends(Traces, variable) ? null : Sdk.CreateTracerProviderBuilder()
+        using var traces = !Exports(Traces, variable) ? null : Sdk.CreateTracerProviderBuilder()
             .ConfigureResource(resource => Describe(resource, context.Options))
             .AddSource(Spans.SourceName)
             .AddOtlpExporter()
             .Build();
-        using var metrics = !Sends(Metrics, variable) ? null : Sdk.CreateMeterProviderBuilder()
+        using var metrics = !Exports(Metrics, variable) ? null : Sdk.CreateMeterProviderBuilder()
             .ConfigureResource(resource => Describe(resource, context.Options))
             .AddMeter(Instruments.MeterName)
             .AddOtlpExporter((_, reader) => // export only on an explicit flush
@@ -74,8 +74,8 @@ internal static partial class TelemetryExport
         }
         finally
         {
-            var last = (int)FlushTimeout.TotalMilliseconds;
-            await Task.WhenAll(Task.Run(() => traces?.Shutdown(last)), Task.Run(() => metrics?.Shutdown(last)));
+            var timeout = (int)FlushTimeout.TotalMilliseconds;
+            await Task.WhenAll(Task.Run(() => traces?.Shutdown(timeout)), Task.Run(() => metrics?.Shutdown(timeout)));
         }
     }
 
@@ -90,12 +90,12 @@ internal static partial class TelemetryExport
         var wasAccepted = true;
         do
         {
-            await api.Metrics.LookAsync(ct);
+            await api.Metrics.SampleAsync(ct);
             var isAccepted = await Task.Run(() => metrics.ForceFlush(), ct).WaitAsync(ct);
             if (wasAccepted && !isAccepted)
                 LogRefused(logger, collector);
             if (!wasAccepted && isAccepted)
-                LogTaken(logger, collector);
+                LogRecovered(logger, collector);
             wasAccepted = isAccepted;
         }
         while (await timer.WaitForNextTickAsync(ct));
@@ -104,7 +104,7 @@ internal static partial class TelemetryExport
     /// <summary>Exports the log too, starting with its first line.</summary>
     public static void AddTo(ILoggingBuilder logging, DaemonOptions options)
     {
-        if (!Sends(Logs, Environment.GetEnvironmentVariable))
+        if (!Exports(Logs, Environment.GetEnvironmentVariable))
             return;
         logging.AddOpenTelemetry(log =>
         {
@@ -121,7 +121,7 @@ internal static partial class TelemetryExport
         .AddAttributes([new("host.name", options.Hostname)])
         .AddEnvironmentVariableDetector();
 
-    private static bool Sends(string signal, Func<string, string?> variable) =>
+    private static bool Exports(string signal, Func<string, string?> variable) =>
         variable("OTEL_SDK_DISABLED") is not "true" && variable($"OTEL_{signal}EXPORTER") is not "none"
         && AddressFor(signal, variable) is not null;
 
@@ -149,5 +149,5 @@ internal static partial class TelemetryExport
     private static partial void LogRefused(ILogger logger, string address);
 
     [LoggerMessage(LogLevel.Information, "The collector at {Address} accepts metrics again")]
-    private static partial void LogTaken(ILogger logger, string address);
+    private static partial void LogRecovered(ILogger logger, string address);
 }

@@ -34,7 +34,7 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
         try
         {
             var content = await BackupFile.ReadAsync(
-                backup, command.Passphrase, RestoreCommand.MostBytes, linked.Token);
+                backup, command.Passphrase, RestoreCommand.MaxBytes, linked.Token);
             var image = RecordSerializer.Deserialize<BackupImage>(content);
             var state = image.Restore();
             var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
@@ -75,7 +75,7 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
             Address = advertise.Port == 0 ? "" : advertise.ToString(),
         };
         var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Seal = context.Seal };
-        NewGroup.OfState(options, raft, image.Index, RecordSerializer.Serialize(image.State));
+        NewGroup.FromState(options, raft, image.Index, RecordSerializer.Serialize(image.State));
     }
 
     /// <summary>The first log entry after the restored state.</summary>

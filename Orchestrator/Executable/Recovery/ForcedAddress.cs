@@ -22,7 +22,7 @@ internal static class ForcedAddress
                 + $"address ({context.Options.Advertise}) and apply at every start: change the settings, and omit "
                 + "these flags");
         var listen = hasListen ? command.ListenAddress : state.ListenAddress;
-        var chosen = NodeSetup.Choose(listen, Advertised(command, state, listen), context);
+        var chosen = NodeSetup.ChooseAddresses(listen, Advertised(command, state, listen), context);
         var listenOn = hasListen ? TestBind(chosen.Listen, state) : chosen.Listen;
         return new AddressChoice(listenOn, IPEndPoint.Parse(chosen.AdvertisedFrom(listenOn)));
     }

@@ -16,7 +16,7 @@ internal static partial class ForcedCluster
     /// <summary>Atomic with respect to crashes.</summary>
     /// <exception cref="Raft.Log.LogException">the log cannot be used or written</exception>
     /// <exception cref="ApiException">the log holds no cluster state; nothing was changed</exception>
-    public static void Make(StoredNode state, HostContext context)
+    public static void Create(StoredNode state, HostContext context)
     {
         var logger = context.Logging.For("Recovery.ForcedCluster");
         var store = new StateStore();
@@ -26,11 +26,11 @@ internal static partial class ForcedCluster
             Node = state.NodeId,
             Address = state.AdvertiseAddress,
         };
-        NewGroup.OfMember(options, new RaftContext(store, logger, context.Time) { Seal = context.Seal },
+        NewGroup.FromMember(options, new RaftContext(store, logger, context.Time) { Seal = context.Seal },
             () => RecordSerializer.Serialize(SoleManager.Of(store.Current, ManagerIn(store.Current, state))));
         // The agent must connect to the local manager, not to former ones that may have removed this node.
         DurableFile.Remove(Path.Combine(context.Paths.Agent, AgentStateFile.Name));
-        LogMade(logger, state.ClusterId, state.NodeId, store.Current.Index);
+        LogCreated(logger, state.ClusterId, state.NodeId, store.Current.Index);
     }
 
     private static Node ManagerIn(StateSnapshot snapshot, StoredNode state)
@@ -47,5 +47,5 @@ internal static partial class ForcedCluster
 
     [LoggerMessage(LogLevel.Warning, "forced recovery: cluster {Cluster} continues with node {Node} as its only "
         + "manager, from index {Index}; the previous managers are now refused")]
-    private static partial void LogMade(ILogger logger, string cluster, string node, ulong index);
+    private static partial void LogCreated(ILogger logger, string cluster, string node, ulong index);
 }

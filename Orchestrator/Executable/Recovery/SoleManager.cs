@@ -23,7 +23,7 @@ internal static class SoleManager
             .Append(manager);
         var isRestore = state.Node(manager.Id) is null;
         if (isRestore && state.Level >= Formats.DataSafety)
-            nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.Awaited);
+            nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.MarkUnreported);
         var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [

@@ -36,7 +36,7 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
         .Map("/run", http => HttpMethods.IsPost(http.Request.Method)
             ? LimitAsync(http)
             : ApiApplication.NotFoundAsync(http))
-        .AnswersAlways().Requires(Verb.Create, Kind);
+        .SkipsReadBarrier().Requires(Verb.Create, Kind);
 
     private async Task LimitAsync(HttpContext http)
     {

@@ -18,7 +18,7 @@ internal static class FileCookie
     /// <summary>Replaces the token ID in a user's cookie, and is followed by the expiry in Unix seconds.</summary>
     private const string UserPrefix = "until-";
 
-    public static void Set(HttpContext http, PageToken token, string basePath) =>
+    public static void Set(HttpContext http, WebUiToken token, string basePath) =>
         Set(http, token.Id, KeyOf(token), token.ExpiresAt, basePath);
 
     /// <summary>A user's cookie is signed and not revoked: the files are the same for everyone.</summary>
@@ -52,7 +52,7 @@ internal static class FileCookie
             : null;
     }
 
-    private static string KeyOf(PageToken token) =>
+    private static string KeyOf(WebUiToken token) =>
         Convert.ToHexStringLower(SHA256.HashData([.. "files"u8, .. token.Digest.Span]));
 
     private static string KeyOf(AccessSettings settings, string id) => Convert.ToHexStringLower(

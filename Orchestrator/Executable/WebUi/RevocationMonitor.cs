@@ -10,9 +10,9 @@ internal sealed class RevocationMonitor(RequestDelegate next, ApiContext api, Ti
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     public Task InvokeAsync(HttpContext http) =>
-        http.Features.Get<PageToken>() is { } token ? MonitorAsync(http, token) : next(http);
+        http.Features.Get<WebUiToken>() is { } token ? MonitorAsync(http, token) : next(http);
 
-    private async Task MonitorAsync(HttpContext http, PageToken token)
+    private async Task MonitorAsync(HttpContext http, WebUiToken token)
     {
         var response = next(http);
         while (!response.IsCompleted)

@@ -14,7 +14,7 @@ namespace Orchestrator.Executable.WebUi;
 internal sealed class SessionEndpoint(ApiContext api, string basePath)
 {
     public void Map(IEndpointRouteBuilder routes) =>
-        routes.Map("/session", DescribeAsync).AnswersAlways().Requires(Verb.Read, "web-ui-session");
+        routes.Map("/session", DescribeAsync).SkipsReadBarrier().Requires(Verb.Read, "web-ui-session");
 
     private Task DescribeAsync(HttpContext http)
     {
@@ -34,9 +34,9 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
         }
         else
         {
-            var token = http.Features.GetRequiredFeature<PageToken>();
+            var token = http.Features.GetRequiredFeature<WebUiToken>();
             FileCookie.Set(http, token, basePath);
-            (session.LooksOnly, session.ExpiresAt) = (token.LooksOnly, token.ExpiresAt);
+            (session.LooksOnly, session.ExpiresAt) = (token.IsReadOnly, token.ExpiresAt);
         }
         return Respond.JsonAsync(http, session, WireJson.Default.PageSessionDto);
     }

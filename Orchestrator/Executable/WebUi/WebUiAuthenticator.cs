@@ -58,7 +58,7 @@ internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : 
             return Caller.Anonymous;
         }
         http.Features.Set(token);
-        return WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiEditor)
+        return WebUiTokens.CallerOf(token, token.IsReadOnly ? AccessRole.WebUiViewer : AccessRole.WebUiEditor)
             .In(NamespacePrefix.Selected(http));
     }
 }

@@ -25,11 +25,11 @@ internal sealed partial class WebUiServer(WebApplication? application) : IAsyncD
         var options = context.Options;
         if (!options.ServesWebUi)
             return new WebUiServer(null);
-        var address = options.WebUiAddress ?? new IPEndPoint(IPAddress.Loopback, Defaults.PagePort);
+        var address = options.WebUiAddress ?? new IPEndPoint(IPAddress.Loopback, Defaults.WebUiPort);
         var application = Create(context, api, kestrel =>
         {
-            WebServer.Limit(kestrel.Limits);
-            kestrel.ListenForSecrets(address, certificate);
+            WebServer.ApplyLimits(kestrel.Limits);
+            kestrel.ListenSecurely(address, certificate);
         });
         var logger = context.Logging.For("WebUi.WebUiServer");
         try
@@ -42,10 +42,10 @@ internal sealed partial class WebUiServer(WebApplication? application) : IAsyncD
             return new WebUiServer(null);
         }
         var served = options.WebUiUrl?.AbsoluteUri ?? WebServer.AddressOf(application, api.Node.Engine.Hostname);
-        api.Page = new WebUiListener(served, () =>
+        api.WebUi = new WebUiListener(served, () =>
             IPAddress.IsLoopback(address.Address) || options.TlsCertificate is not null
                 ? null : certificate.Fingerprint);
-        LogServes(logger, served);
+        LogListening(logger, served);
         return new WebUiServer(application);
     }
 
@@ -60,7 +60,7 @@ internal sealed partial class WebUiServer(WebApplication? application) : IAsyncD
         application.Use(NamespacePrefix.RemoveAsync);
         application.UseAccessControl();
         // Only sign-ins and requests with a bearer token reach the API's middleware; static files do not need it.
-        application.UseWhen(http => http.Features.Get<PageToken>() is not null || http.IsFromUser()
+        application.UseWhen(http => http.Features.Get<WebUiToken>() is not null || http.IsFromUser()
             || SignInEndpoints.Handles(http), branch =>
         {
             branch.Use(next => new CredentialMonitor(next, api).InvokeAsync);
@@ -79,7 +79,7 @@ internal sealed partial class WebUiServer(WebApplication? application) : IAsyncD
     public ValueTask DisposeAsync() => application is null ? default : WebServer.ShutDownAsync(application);
 
     [LoggerMessage(LogLevel.Information, "the web UI is served on {Address}: run swarmnet ui to open it")]
-    private static partial void LogServes(ILogger logger, string address);
+    private static partial void LogListening(ILogger logger, string address);
 
     [LoggerMessage(LogLevel.Warning, "the web UI is not served: {Reason}")]
     private static partial void LogNotServed(ILogger logger, string reason);

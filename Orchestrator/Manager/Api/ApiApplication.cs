@@ -67,16 +67,16 @@ public static class ApiApplication
         var logger = services.GetRequiredService<ILoggerFactory>().For("Api");
         var bodies = new RequestBodyLimiter();
         services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(bodies.Dispose);
-        app.Use(next => new RequestGate(next, context, bodies, logger).InvokeAsync);
+        app.Use(next => new RequestMiddleware(next, context, bodies, logger).InvokeAsync);
     }
 
     /// <summary>Belongs after access control, so that a denied request costs the leader nothing.</summary>
     public static void UseFreshnessGate(IApplicationBuilder app, ApiContext context) =>
-        app.Use(next => new FreshnessGate(next, context).InvokeAsync);
+        app.Use(next => new ReadBarrierMiddleware(next, context).InvokeAsync);
 
     public static void MapRoutes(IEndpointRouteBuilder app, ApiContext context, TimeProvider time)
     {
-        var always = app.MapGroup("").AnswersAlways();
+        var always = app.MapGroup("").SkipsReadBarrier();
         new SystemEndpoints(context, time).Map(always);
         new ContainerEndpoints(context).Map(always);
         new EngineImageEndpoints(context).Map(always);

@@ -53,7 +53,7 @@ public sealed class ApiContext : IDisposable
     }
 
     /// <summary>Null if this host does not serve the web UI.</summary>
-    public WebUiListener? Page { get; set; }
+    public WebUiListener? WebUi { get; set; }
 
     /// <summary>The base URL of this host's deploy webhooks, <c>https://host1:9324</c>; null if disabled.</summary>
     public string? HookAddress { get; set; }
@@ -74,7 +74,7 @@ public sealed class ApiContext : IDisposable
     internal EngineDirectory Engines { get; }
 
     /// <summary>Held while a standalone container is placed.</summary>
-    internal SemaphoreSlim Placing { get; } = new(1);
+    internal SemaphoreSlim PlacementLock { get; } = new(1);
 
     internal LoginLimiter FailedLogins { get; } = new();
 
@@ -91,7 +91,7 @@ public sealed class ApiContext : IDisposable
     {
         Metrics.Dispose();
         Engines.Dispose();
-        Placing.Dispose();
+        PlacementLock.Dispose();
         Traffic.Dispose();
         _managerLifetime.Dispose();
     }
@@ -119,14 +119,14 @@ public sealed class ApiContext : IDisposable
     /// treat a clean end as complete and would not retry on another manager.
     /// </summary>
     /// <exception cref="ApiException">this node is not an active manager</exception>
-    internal async Task WhileManagerAsync(HttpContext http, Func<ManagerContext, CancellationToken, Task> answer)
+    internal async Task WhileManagerAsync(HttpContext http, Func<ManagerContext, CancellationToken, Task> respond)
     {
         var lifetime = _managerLifetime; // read first: the token may be older than the manager, but never newer
         var manager = RequireManager(http);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, lifetime.Token);
         try
         {
-            await answer(manager, stop.Token);
+            await respond(manager, stop.Token);
         }
         catch (OperationCanceledException) when (lifetime.IsCancellationRequested)
         {

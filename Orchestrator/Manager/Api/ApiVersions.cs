@@ -17,7 +17,7 @@ internal static class ApiVersions
     /// <param name="rest">the path without the prefix</param>
     /// <param name="minor">the requested version; the newest if there is no prefix</param>
     /// <exception cref="ApiException">the version is not supported</exception>
-    public static void Take(string path, out string rest, out int minor)
+    public static void StripPrefix(string path, out string rest, out int minor)
     {
         rest = path;
         minor = Newest;

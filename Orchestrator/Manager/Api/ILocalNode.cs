@@ -52,12 +52,12 @@ public interface ILocalNode
     Task<RestoredCluster> RestoreAsync(RestoreCommand command, Stream backup, CancellationToken ct);
 
     /// <summary>The resource usage of local running tasks. Tasks that cannot be read in time are omitted.</summary>
-    Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct);
+    Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct);
 
     /// <summary>The counters of this node's proxies; null without a proxy, or on timeout.</summary>
     Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct);
 
-    Task<HostFacts> ExamineAsync(CancellationToken ct);
+    Task<HostFacts> CollectFactsAsync(CancellationToken ct);
 }
 
 public enum LocalNodeRole
@@ -132,7 +132,7 @@ public sealed record JoinCommand
 
 public sealed record RestoreCommand
 {
-    public const int MostBytes = StateBackup.MaxBytes;
+    public const int MaxBytes = StateBackup.MaxBytes;
 
     /// <summary>A secret: never logged.</summary>
     public required string Passphrase { get; init; }

@@ -58,7 +58,7 @@ public sealed record ManagerContext(
     /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
     internal Caller Caller { get; init; } = Caller.Local;
 
-    internal string UserAgent { get; private init; } = UserAgents.Own;
+    internal string UserAgent { get; private init; } = UserAgents.Swarmnet;
 
     /// <summary>Receives the name of the changed object; null outside of audited requests.</summary>
     internal AuditTarget? Audit { get; init; }
@@ -103,6 +103,6 @@ public sealed record ManagerContext(
     internal void Require(Permission permission, string reason)
     {
         if (!Caller.Has(permission))
-            throw ApiException.Forbidden($"{Caller.Lacks(permission)}: {reason}");
+            throw ApiException.Forbidden($"{Caller.DenialMessage(permission)}: {reason}");
     }
 }

@@ -86,7 +86,7 @@ internal sealed partial class GroupAdmission(
             && AtSameAddress(joining, members).FirstOrDefault(other => other.Votes) is { } taken)
             throw new RefusedException(409, $"node {taken.Node} is already a manager at {joining.Address}: give "
                 + "this host another address with --advertise-addr, or demote that node if it no longer exists");
-        if (known is null && members.Members.Length >= ManagerCount.Most)
+        if (known is null && members.Members.Length >= ManagerCount.Max)
             throw new RefusedException(409, ManagerCount.TooMany(members.Members.Length));
     }
 

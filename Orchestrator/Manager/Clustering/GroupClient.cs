@@ -18,19 +18,19 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
 
     private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2));
 
-    public Chance Chance { private get; init; } = new();
+    public Randomness Chance { private get; init; } = new();
 
     /// <summary>Total timeout of a request, including retries. It spans several elections.</summary>
-    public TimeSpan Limit { get; init; } = TimeSpan.FromSeconds(20);
+    public TimeSpan TotalTimeout { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <param name="managers">the last known manager addresses, <c>ip:port</c></param>
     /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>
-    public Task<RaftGroup> AskAsync(IEnumerable<string> managers, CancellationToken ct) =>
+    public Task<RaftGroup> RequestGroupAsync(IEnumerable<string> managers, CancellationToken ct) =>
         TryAllAsync(() => new HttpRequestMessage(HttpMethod.Get, new Uri(GroupPaths.Group, UriKind.Relative)),
             [.. managers], ct);
 
     /// <summary>Completes when the leader has admitted the member at its address. Idempotent.</summary>
-    /// <inheritdoc cref="AskAsync"/>
+    /// <inheritdoc cref="RequestGroupAsync"/>
     public Task<RaftGroup> JoinAsync(IEnumerable<string> managers, RaftJoinRequest request, CancellationToken ct)
     {
         var body = RecordSerializer.Serialize(request);
@@ -48,7 +48,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     {
         if (managers.Length == 0)
             throw new GroupException(GroupFailure.NoLeader, "this node knows no other manager of the cluster");
-        using var timer = new CancellationTokenSource(Limit, time);
+        using var timer = new CancellationTokenSource(TotalTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var problem = "no manager responded";
         try
@@ -65,7 +65,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
             throw new GroupException(GroupFailure.NoLeader, "no leader responded within "
-                + $"{Limit.TotalSeconds:0.#} s; last error: {problem}");
+                + $"{TotalTimeout.TotalSeconds:0.#} s; last error: {problem}");
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         }
         catch (Exception e) when (e is HttpRequestException or IOException or FormatException or InvalidDataException)
         {
-            return new Reply(null, PeerException.In(e)?.Message ?? $"the manager at {manager}: {e.Message}", "");
+            return new Reply(null, PeerException.FindIn(e)?.Message ?? $"the manager at {manager}: {e.Message}", "");
         }
         finally
         {

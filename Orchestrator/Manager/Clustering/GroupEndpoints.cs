@@ -43,7 +43,7 @@ internal static class GroupEndpoints
         Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> handle)
     {
         var group = admission() ?? throw new RefusedException(503, "this manager is not ready yet");
-        var answer = RecordSerializer.Serialize(await handle(context, group, ClusterCall.PeerOf(context)));
-        await ClusterCall.WriteAsync(context, answer, context.RequestAborted);
+        var response = RecordSerializer.Serialize(await handle(context, group, ClusterCall.PeerOf(context)));
+        await ClusterCall.WriteAsync(context, response, context.RequestAborted);
     }
 }

@@ -17,9 +17,9 @@ internal static class GroupStart
     public static async Task<NewMember?> PrepareAsync(
         string directory, GroupClient client, IEnumerable<string> managers, IdSource ids, CancellationToken ct)
     {
-        if (RaftStorage.HoldsMember(directory))
+        if (RaftStorage.HasMember(directory))
             return null;
-        var group = await client.AskAsync(managers, ct);
+        var group = await client.RequestGroupAsync(managers, ct);
         return new NewMember(
             new MemberId((ulong)ids.NextNumber() | 1), // never 0, which means no member
             new Membership { Incarnation = group.Incarnation });

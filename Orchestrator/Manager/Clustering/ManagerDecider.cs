@@ -19,24 +19,24 @@ namespace Orchestrator.Manager.Clustering;
 /// </remarks>
 internal static class ManagerDecider
 {
-    private const string NotWanted = "its node is no longer a manager";
+    private const string NoLongerManager = "its node is no longer a manager";
 
     /// <summary>The next step; null when the membership is reconciled, or a learner has yet to catch up.</summary>
     public static ManagerStep? Next(ManagerView view)
     {
-        var unwanted = view.Membership.Members.Where(member => !view.IsWanted(member)).ToArray();
+        var undesired = view.Membership.Members.Where(member => !view.IsDesired(member)).ToArray();
         if (Replaced(view) is { } old)
             return new ManagerStep.Remove(old, "its node has rejoined as another member");
-        if (Removable(view, unwanted.Where(member => !member.Votes || !view.IsReachable(member))) is { } idle)
-            return new ManagerStep.Remove(idle, NotWanted);
+        if (Removable(view, undesired.Where(member => !member.Votes || !view.IsReachable(member))) is { } idle)
+            return new ManagerStep.Remove(idle, NoLongerManager);
         if (Promotable(view) is { } learner)
             return new ManagerStep.Promote(learner);
-        if (Removable(view, unwanted.Where(member => member.Id != view.Self)) is { } voter)
-            return new ManagerStep.Remove(voter, NotWanted);
-        if (Removable(view, unwanted) is { } self)
-            return new ManagerStep.HandOver(self);
+        if (Removable(view, undesired.Where(member => member.Id != view.Self)) is { } voter)
+            return new ManagerStep.Remove(voter, NoLongerManager);
+        if (Removable(view, undesired) is { } self)
+            return new ManagerStep.TransferLeadership(self);
         // A new cluster has a leader before it has its first node.
-        if (unwanted is [var blocked, ..] && !view.Nodes.IsEmpty)
+        if (undesired is [var blocked, ..] && !view.Nodes.IsEmpty)
             return new ManagerStep.Wait(BlockReason(view, blocked));
         return null;
     }
@@ -50,7 +50,7 @@ internal static class ManagerDecider
 
     /// <summary>Never reduces fault tolerance: the reachable learner supplies any extra vote that is needed.</summary>
     private static Member? Promotable(ManagerView view) => view.Membership.Members
-        .FirstOrDefault(member => !member.Votes && view.IsWanted(member) && view.IsReachable(member)
+        .FirstOrDefault(member => !member.Votes && view.IsDesired(member) && view.IsReachable(member)
             && view.CaughtUp.Contains(member.Id) && !view.OthersOf(member).Any());
 
     private static string BlockReason(ManagerView view, Member blocked) => view.Membership.Voters() == 1
@@ -97,11 +97,11 @@ internal sealed record ManagerView
     public bool IsReachable(Member member) => member.Id == Self || Reachable.Contains(member.Id);
 
     /// <summary>Whether the member's node exists and has the manager role.</summary>
-    public bool IsWanted(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
+    public bool IsDesired(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
     /// <summary>Each node with the manager role is exactly one voter, and there are no other members.</summary>
     public bool IsSettled() =>
-        Membership.Members.All(member => member.Votes && IsWanted(member) && !OthersOf(member).Any())
+        Membership.Members.All(member => member.Votes && IsDesired(member) && !OthersOf(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
 
     /// <summary>Other members of the same node, which exist after it lost its disk and rejoined.</summary>
@@ -120,21 +120,21 @@ internal abstract record ManagerStep
 
     internal sealed record Promote(Member Member) : ManagerStep;
 
-    /// <param name="Why">for the log</param>
-    internal sealed record Remove(Member Member, string Why) : ManagerStep;
+    /// <param name="Reason">for the log</param>
+    internal sealed record Remove(Member Member, string Reason) : ManagerStep;
 
     /// <summary>The leader is to be removed: it transfers leadership, and the new leader removes it.</summary>
-    internal sealed record HandOver(Member Self) : ManagerStep;
+    internal sealed record TransferLeadership(Member Self) : ManagerStep;
 
-    /// <param name="Why">for the operator: the pending change, why it is blocked, and the remedy</param>
-    internal sealed record Wait(string Why) : ManagerStep;
+    /// <param name="Reason">for the operator: the pending change, why it is blocked, and the remedy</param>
+    internal sealed record Wait(string Reason) : ManagerStep;
 }
 
 /// <summary>Keeps the manager addresses in the stored nodes in sync with the Raft membership.</summary>
-internal static class ManagerRows
+internal static class ManagerAddresses
 {
     /// <summary>The nodes whose manager address is outdated, corrected. A node without a member gets none.</summary>
-    public static ImmutableArray<Node> Differing(ManagerView view, DateTimeOffset now)
+    public static ImmutableArray<Node> Outdated(ManagerView view, DateTimeOffset now)
     {
         var members = new Dictionary<string, Member>(StringComparer.Ordinal);
         foreach (var member in view.Membership.Members.OrderBy(view.IsReachable))

@@ -51,7 +51,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
 
     private async Task ApplyAsync(ManagerStep? step, CancellationToken ct)
     {
-        var waiting = (step as ManagerStep.Wait)?.Why ?? "";
+        var waiting = (step as ManagerStep.Wait)?.Reason ?? "";
         if (waiting.Length > 0 && waiting != _waiting)
             LogWaiting(waiting);
         _waiting = waiting;
@@ -63,9 +63,9 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
         else if (step is ManagerStep.Remove removed)
         {
             await _changes.RemoveAsync(removed.Member.Id, force: false, ct);
-            LogRemoved(removed.Member.Node, removed.Member.Id, removed.Why);
+            LogRemoved(removed.Member.Node, removed.Member.Id, removed.Reason);
         }
-        else if (step is ManagerStep.HandOver)
+        else if (step is ManagerStep.TransferLeadership)
         {
             LogHandsOver();
             await _changes.TransferLeadershipAsync(MemberId.None, ct);
@@ -76,7 +76,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     {
         if (ReferenceEquals(view.Nodes, _settledRows) && ReferenceEquals(view.Membership, _settledMembers))
             return true;
-        var rows = ManagerRows.Differing(view, node.Time.GetUtcNow());
+        var rows = ManagerAddresses.Outdated(view, node.Time.GetUtcNow());
         if (rows.IsEmpty)
         {
             (_settledRows, _settledMembers) = (view.Nodes, view.Membership);

@@ -10,7 +10,7 @@ internal static class ManagerRecognition
     /// Only a member that knows the leader can be sure. Without a leader, every node is accepted: this member may be
     /// too far behind to know a new manager, which may even be the current leader.
     /// </remarks>
-    public static bool Has(MemberStatus status, StateSnapshot state, NodeId node) =>
+    public static bool IsManager(MemberStatus status, StateSnapshot state, NodeId node) =>
         IsMember(status, node)
         || status.LeaderMember is null
         || state.Node(node)?.Spec.Role == NodeRole.Manager;

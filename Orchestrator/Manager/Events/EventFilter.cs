@@ -16,7 +16,7 @@ internal sealed class EventFilter(FilterSet filters, bool tasks)
     public static readonly string[] Keys = ["type", "event", "scope", "label", .. Kinds];
 
     /// <summary>Daemon events have no object, so label and object filters do not apply to them.</summary>
-    public bool Fits(EventDto dto) =>
+    public bool Matches(EventDto dto) =>
         (dto.Type != Task || IncludesTasks)
         && filters.Any("type", type => type == dto.Type)
         && filters.Any("event", action => action == dto.Action)
@@ -30,10 +30,10 @@ internal sealed class EventFilter(FilterSet filters, bool tasks)
 
     /// <summary>A task or problem event also matches the objects that its attributes name.</summary>
     private static bool Concerns(EventDto dto, string kind, string value) => kind == dto.Type
-        ? Names(value, dto.Actor)
+        ? MatchesName(value, dto.Actor)
         : dto.Type is Task or ProblemEvents.Type && dto.Actor.Attributes.GetValueOrDefault(kind) == value;
 
-    private static bool Names(string value, EventActorDto actor) =>
+    private static bool MatchesName(string value, EventActorDto actor) =>
         actor.Id.StartsWith(value, StringComparison.Ordinal)
         || actor.Attributes.GetValueOrDefault("name", "").StartsWith(value, StringComparison.Ordinal);
 }

@@ -11,7 +11,7 @@ internal static class EventMapper
 
     public static EventDto Write(ClusterEvent evt) => Write(
         evt.Type, evt.Action, evt.At, new EventActorDto { Id = evt.Subject, Attributes = evt.Attributes },
-        evt.Place.ToString());
+        evt.Cursor.ToString());
 
     /// <summary>An event that reports that the history before this time is no longer retained.</summary>
     public static EventDto Gap(DateTimeOffset from) => Write(Daemon, "history", from, new EventActorDto
@@ -19,9 +19,9 @@ internal static class EventMapper
         Id = "swarmnet",
         Attributes = StringMap.Empty.Add("message", string.Create(CultureInfo.InvariantCulture,
             $"events until {from.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'} are no longer retained")),
-    }, place: null);
+    }, cursor: null);
 
-    private static EventDto Write(string type, string action, DateTimeOffset at, EventActorDto actor, string? place) =>
+    private static EventDto Write(string type, string action, DateTimeOffset at, EventActorDto actor, string? cursor) =>
         new()
         {
             Type = type,
@@ -29,6 +29,6 @@ internal static class EventMapper
             Actor = actor,
             Time = at.ToUnixTimeSeconds(),
             TimeNano = (at - DateTimeOffset.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick,
-            Place = place,
+            Place = cursor,
         };
 }

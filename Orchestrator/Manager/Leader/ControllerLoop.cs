@@ -7,7 +7,7 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Manager.Leader;
 
 public sealed record ControllerContext(
-    StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Chance)
+    StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Random)
 {
     public Func<UsageSnapshot> Usage { get; init; } = static () => UsageSnapshot.Empty;
 }
@@ -21,8 +21,8 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
     private const int MaxRequests = 10_000;
 
     private readonly Channel<string> _requests = Channel.CreateBounded<string>(MaxRequests);
-    private readonly ControllerQueue _agenda = new(controller, context.Chance);
-    private readonly SteadyClock _clock = new(context.Time);
+    private readonly ControllerQueue _queue = new(controller, context.Random);
+    private readonly MonotonicClock _clock = new(context.Time);
     private readonly KeyValuePair<string, object?> _label = Instruments.Label("controller", controller.Name);
     private Task? _requested;
 
@@ -38,24 +38,24 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         if (_requested is { IsCompleted: true })
         {
             for (var left = _requests.Reader.Count; left > 0 && _requests.Reader.TryRead(out var key); left--)
-                _agenda.Request(key, _clock.Now);
+                _queue.Request(key, _clock.Now);
             _requested = null;
         }
         _requested ??= _requests.Reader.WaitToReadAsync(ct).AsTask();
         await WorkAsync(ct);
-        return new(_agenda.NextDue - _clock.Now, Follow, [_requested]);
+        return new(_queue.NextDue - _clock.Now, OnChange, [_requested]);
     }
 
-    private bool Follow(StateChange change)
+    private bool OnChange(StateChange change)
     {
-        _agenda.Follow(change, _clock.Now);
-        return _agenda.NextDue <= _clock.Now;
+        _queue.OnChange(change, _clock.Now);
+        return _queue.NextDue <= _clock.Now;
     }
 
     private async Task WorkAsync(CancellationToken ct)
     {
         var proposals = new List<Task<string?>>();
-        var due = _agenda.TakeDue(_clock.Now);
+        var due = _queue.TakeDue(_clock.Now);
         foreach (var key in due)
         {
             var reconcile = new ReconcileContext(context.Store.Current, context.Time.GetUtcNow(), context.Ids)
@@ -63,7 +63,7 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
                 Usage = context.Usage(),
             };
             var begin = context.Time.GetTimestamp();
-            var parts = _agenda.Decide(reconcile, key, _clock.Now);
+            var parts = _queue.Decide(reconcile, key, _clock.Now);
             ControllerInstruments.Decisions.Record(context.Time.GetElapsedTime(begin).TotalSeconds, _label);
             foreach (var part in parts)
                 proposals.Add(ProposeAsync(key, part, ct));
@@ -71,7 +71,7 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
             await Task.Yield();
         }
         var refused = (await Task.WhenAll(proposals)).OfType<string>().Distinct(StringComparer.Ordinal).ToArray();
-        _agenda.Settle(due, refused, _clock.Now);
+        _queue.Complete(due, refused, _clock.Now);
     }
 
     /// <returns>the key if the proposal was rejected or failed; otherwise null</returns>
@@ -88,7 +88,7 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
                 LogChanged(logger, controller.Name, part.Changes.Length, key);
                 return null;
             }
-            ControllerInstruments.Overtaken.Add(1);
+            ControllerInstruments.Conflicts.Add(1);
             LogRefused(logger, controller.Name, key, refusal.Kind, refusal.Subject);
         }
         catch (ProposalException exception) when (exception.Failure != ProposalFailure.ShuttingDown)

@@ -70,7 +70,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
         List<Task> waits = [.. next.OnEnd ?? []];
         if (next.After is { } delay)
-            waits.Add(Task.Delay(delay > TimeSpan.Zero ? LongWait.Capped(delay) : TimeSpan.Zero, time, timer.Token));
+            waits.Add(Task.Delay(delay > TimeSpan.Zero ? LongDelay.Capped(delay) : TimeSpan.Zero, time, timer.Token));
         else if (next.OnChange is null)
             waits.Add(Task.Delay(Timeout.InfiniteTimeSpan, time, timer.Token));
         // Once started, the watch is always read: an unread change would keep its snapshot in memory.
@@ -84,7 +84,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
             if (_changed is not { IsCompleted: true })
                 break;
             await _changed;
-            hasChanged = next.OnChange is { } matters && (matters(_watch!.Current) || store.Current.Level != level);
+            hasChanged = next.OnChange is { } needsStep && (needsStep(_watch!.Current) || store.Current.Level != level);
             _changed = _watch!.MoveNextAsync().AsTask();
         }
         while (!hasChanged && !waits.Exists(wait => wait.IsCompleted));

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Problems;
 
 /// <summary>A node on which a routing mesh port reaches no task, with the reason that the node reports.</summary>
-internal sealed record ClosedPorts(Node Node, string Why)
+internal sealed record ClosedPorts(Node Node, string Reason)
 {
     public static IEnumerable<ClosedPorts> Of(StateSnapshot state, Service service)
     {
@@ -23,5 +23,5 @@ internal sealed record ClosedPorts(Node Node, string Why)
 
     /// <summary>Why the node has no overlay networking; null if it works.</summary>
     public static string? ProblemOf(Node node) =>
-        node.Description.Networking is { Error: "" } ? null : NetworkRefusals.Node(node).What;
+        node.Description.Networking is { Error: "" } ? null : NetworkRefusals.Node(node).Problem;
 }

@@ -13,7 +13,7 @@ public enum Severity
 
 /// <summary>The result of one diagnostic check.</summary>
 /// <param name="Check">the one-word name of the check</param>
-/// <param name="What">the observed state</param>
-/// <param name="Why">the consequence; empty when all is well</param>
+/// <param name="Summary">the observed state</param>
+/// <param name="Detail">the consequence; empty when all is well</param>
 /// <param name="Fix">what to do; empty when all is well</param>
-public sealed record Finding(Severity Severity, string Check, string What, string Why = "", string Fix = "");
+public sealed record Finding(Severity Severity, string Check, string Summary, string Detail = "", string Fix = "");

@@ -43,11 +43,11 @@ internal sealed class GatewayHealth
     private RouteProblem? Of(RouteNeeds needs)
     {
         if (!_cache.TryGetValue(needs, out var problem))
-            _cache[needs] = problem = Examine(needs);
+            _cache[needs] = problem = Check(needs);
         return problem;
     }
 
-    private RouteProblem? Examine(RouteNeeds needs)
+    private RouteProblem? Check(RouteNeeds needs)
     {
         if (_nodes.Length == 0)
             return new(RouteDto.NotServed, "no running node meets the gateway's constraints",
@@ -72,11 +72,11 @@ internal sealed class GatewayHealth
             return new(node, "the version of swarmnet there does not support the gateway's ports and constraints");
         if (needs.ExcludesOlderNodes && !node.Description.Abilities.HasFlag(RouteOptions.Ability)) // version 0.3
             return new(node, "the version of swarmnet there cannot enforce the route's options, and responds with 403");
-        var own = PortUserOf(node, Placement.PortOf(needs.IsHttps));
+        var serving = PortUserOf(node, Placement.PortOf(needs.IsHttps));
         var redirecting = needs.IsHttps ? PortUserOf(node, Placement.HttpPort) : null;
-        string[] conflicts = [.. new[] { redirecting, own }.OfType<string>()];
+        string[] conflicts = [.. new[] { redirecting, serving }.OfType<string>()];
         if (conflicts.Length > 0)
-            return new(node, $"its ports are taken: {string.Join(", ", conflicts)}", MayServe: own is null);
+            return new(node, $"its ports are taken: {string.Join(", ", conflicts)}", MayServe: serving is null);
         if (node.Description.Networking!.ProxyError is not { Length: > 0 } error)
             return null;
 

@@ -13,7 +13,7 @@ internal static class KillProblems
     {
         var resources = service.Spec.Template.Resources;
         var killed = state.TasksOf(service.Id).Values.FirstOrDefault(task =>
-            OutOfMemoryAt(task) > now - ServiceProblems.Memory
+            OutOfMemoryAt(task) > now - ServiceProblems.FailureWindow
             && MemoryOf(state.SpecOf(task).Template.Resources) == MemoryOf(resources));
         if (killed is null)
             return null;
@@ -40,7 +40,7 @@ internal static class KillProblems
         var container = service.Spec.Template.Container;
         var grace = container.StopGracePeriod ?? Defaults.StopGracePeriod;
         var last = state.TasksOf(service.Id).Values.Select(LastStopOf).MaxBy(stop => stop?.At);
-        if (last is not { WasKilled: true } || now - last.At >= ServiceProblems.Memory)
+        if (last is not { WasKilled: true } || now - last.At >= ServiceProblems.FailureWindow)
             return null;
         var isKillIntended =
             grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9";

@@ -16,11 +16,11 @@ internal static class PlacementProblems
     {
         if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2)
             return null;
-        var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
-        if (wanted.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
+        var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
+        if (active.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
             return null;
         // The suggested command names the service, so it would also move tasks that read host files.
-        var hasLocalData = wanted.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
+        var hasLocalData = active.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));
         if (hasLocalData || MoveObstacle.Of(state, service, withLocalData: true) is not null)
             return null;

@@ -18,7 +18,7 @@ internal sealed class ProblemLoop(
     /// <summary>Expiry dates and the connections between managers change without a change of the state.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    private readonly ProblemAnnouncer _announcer = new();
+    private readonly ProblemDebouncer _debouncer = new();
     private TimeSpan _elapsed;
 
     public Task RunAsync(CancellationToken ct) =>
@@ -33,7 +33,7 @@ internal sealed class ProblemLoop(
             return new(Interval);
         // A leader that sees no quorum is about to step down.
         var problems = ClusterProblems.Of(state, group.Status, now).RemoveAll(item => item.Kind == ProblemKind.Quorum);
-        var (changes, due) = _announcer.Decide(state, problems, now);
+        var (changes, due) = _debouncer.Decide(state, problems, now);
         _elapsed = time.GetElapsedTime(start);
         var transaction = new Transaction { Changes = changes, At = now };
         if (!changes.IsEmpty && !(await proposer.ProposeAsync(transaction, ct)).Accepted)

@@ -54,9 +54,9 @@ internal sealed class QuorumAlarm(
         var problem = NodeProblems.OfQuorum(state, status);
         _opened ??= new ClusterEvent
         {
-            Place = EventPlace.Behind(state.Index).JustBefore, At = now, Type = ProblemEvents.Type,
+            Cursor = EventCursor.After(state.Index).JustBefore, At = now, Type = ProblemEvents.Type,
             Action = ProblemEvents.Open, Subject = problem.Id,
-            Attributes = ProblemAnnouncer.AttributesOf(problem with { Node = state.Node(self) }),
+            Attributes = ProblemDebouncer.AttributesOf(problem with { Node = state.Node(self) }),
         };
         var pending = state.Hooks.Values.Where(hook => !_notified.Contains(hook.Id));
         _notified.UnionWith(await SendAsync(state, pending, _opened, ct));
@@ -68,7 +68,7 @@ internal sealed class QuorumAlarm(
             return;
         var resolved = opened with
         {
-            Place = EventPlace.Behind(opened.Place.Index), At = now, Action = ProblemEvents.Resolve,
+            Cursor = EventCursor.After(opened.Cursor.Index), At = now, Action = ProblemEvents.Resolve,
             Attributes = ProblemEvents.OfResolved(opened.Attributes),
         };
         var sent = state.Hooks.Values.Where(hook => _notified.Contains(hook.Id)).ToList();

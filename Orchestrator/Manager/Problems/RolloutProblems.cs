@@ -39,7 +39,7 @@ internal static class RolloutProblems
         var canRollBack = new StackRevisions(state.In(revision.Namespace), stack).Previous is not null;
         var finding = new Finding(Severity.Warn, "deployments",
             $"the deployment of stack {Namespaces.Qualify(revision.Namespace, stack)} has failed",
-            InertText.Of(revision.Deployment!.Message),
+            SanitizedText.Of(revision.Deployment!.Message),
             "correct the cause and deploy again"
             + (canRollBack ? $", or run swarmnet stack rollback {stack}{flag}" : ""));
         return new Problem(ProblemKind.Deployment, Namespaces.Qualify(revision.Namespace, stack), finding)
@@ -54,7 +54,7 @@ internal static class RolloutProblems
             return null;
         var (name, arguments) = (ServiceProblems.NameOf(service), ServiceProblems.ArgumentsOf(service));
         var isAutomaticRollback = update.Reason != UpdateReason.Requested && service.PreviousRevision is null;
-        var isRecent = now - update.CompletedAt < ServiceProblems.Memory;
+        var isRecent = now - update.CompletedAt < ServiceProblems.FailureWindow;
         (string What, string Fix)? text = update.State switch
         {
             UpdateState.Paused when update.HasFailed => (
@@ -70,7 +70,7 @@ internal static class RolloutProblems
         };
         if (text is not var (what, fix))
             return null;
-        var finding = new Finding(Severity.Warn, "deployments", what, InertText.Of(update.Message), fix);
+        var finding = new Finding(Severity.Warn, "deployments", what, SanitizedText.Of(update.Message), fix);
         return Problem.Of(ProblemKind.Update, service, finding) with { MayBeTransient = false };
     }
 }

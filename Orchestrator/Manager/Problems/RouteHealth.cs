@@ -41,7 +41,7 @@ internal sealed class RouteHealth
         [
             .. state.TasksOf(service.Id).Values.Where(task => task is
             {
-                Status.Serves: true, Desired: <= TaskState.Complete, Addresses.IsEmpty: false,
+                Status.IsServing: true, Desired: <= TaskState.Complete, Addresses.IsEmpty: false,
             } && !NodeFitness.IsLost(state, task)),
         ];
         _ports = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];

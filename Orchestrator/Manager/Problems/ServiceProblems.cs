@@ -17,7 +17,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     public static readonly TimeSpan ReadinessLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a killed task remains a problem.</summary>
-    public static readonly TimeSpan Memory = TimeSpan.FromHours(1);
+    public static readonly TimeSpan FailureWindow = TimeSpan.FromHours(1);
 
     public const string Check = "services";
 
@@ -28,7 +28,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private int _explained;
 
     public IEnumerable<Problem> All() => state.Services.Values
-        .Select(service => OfNoNode(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
+        .Select(service => OfUnplacedGlobal(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
         .OfType<Problem>();
 
     /// <summary><c>web</c>, or <c>web in namespace shop</c></summary>
@@ -39,7 +39,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     public static string ArgumentsOf(Service service) => service.Spec.Name + Namespaces.Flag(service.Namespace);
 
     /// <summary>A global service has tasks only on the nodes that could run them, so it can lack all of them.</summary>
-    private static Problem? OfNoNode(Service service, IEnumerable<ServiceTask> tasks)
+    private static Problem? OfUnplacedGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
             || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeHolds.HasStopped(task)))
@@ -56,10 +56,10 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return null;
         // A global task on a lost node is ignored, because the node is reported separately.
         var wanted = state.TasksOf(service.Id).Values.Where(task =>
-            task.Desired <= TaskState.Complete && !(task.OnlyNode is not null && NodeFitness.IsLost(state, task)));
+            task.Desired <= TaskState.Complete && !(task.PinnedNode is not null && NodeFitness.IsLost(state, task)));
         var crashLoop = wanted.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
-        var slots = service.Spec.Mode.IsJob ? [] : wanted.GroupBy(task => task.Place).ToList();
+        var slots = service.Spec.Mode.IsJob ? [] : wanted.GroupBy(task => task.SlotKey).ToList();
         var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
         var ready = slots.Count(slot => slot.Any(Serves));
         var stuck = slots.Where(slot => !slot.Any(Serves)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
@@ -71,22 +71,22 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
         var finding = crashLoop is not null
             ? new Finding(Severity.Warn, Check, $"service {NameOf(service)} is in a crash loop",
-                InertText.Of(crashLoop), RepairOf(service))
+                SanitizedText.Of(crashLoop), RepairOf(service))
             : OfMissingReplicas(service, ready, expected, stuck);
         return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = ready == 0 };
     }
 
     private Finding OfMissingReplicas(Service service, int ready, int expected, ServiceTask? stuck) => new(
         Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
-        InertText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
+        SanitizedText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
         stuck is null ? Explain(service) : RemedyOf(service, stuck));
 
-    private bool Serves(ServiceTask task) => task.Status.Serves && !NodeFitness.IsLost(state, task);
+    private bool Serves(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsLost(state, task);
 
     /// <summary>Classifies a task that does not serve: false if it is still starting, or was meant to stop.</summary>
     private bool IsStuck(ServiceTask task)
     {
-        if (task.Status.State == TaskState.Complete && Restarts.IsLast(state, task))
+        if (task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task))
             return state.Service(task.ServiceId) is { } server
                 && (GatewayOptions.Domains.IsSet(server.Spec) || !server.IngressPorts.IsEmpty);
         if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
@@ -114,8 +114,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private string? CrashLoopOf(ServiceTask task)
     {
-        if (FailingSlot.Of(state, task, now) is { Times: >= Defaults.CrashLoopFailures, Again: not null } slot)
-            return $"{state.NameOf(task)} failed {slot.Times} times in a row"
+        if (FailingSlot.Of(state, task, now) is { Failures: >= Defaults.CrashLoopFailures, RetryAt: not null } slot)
+            return $"{state.NameOf(task)} failed {slot.Failures} times in a row"
                 + (slot.Failed is { } failed ? $": {failed.Status.Error}" : "");
         if (!FailureCauses.IsDegraded(task))
             return null;
@@ -132,9 +132,9 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     {
         var crashed = state.TasksOf(service.Id).Values.Where(task =>
             TaskEnds.HasFailed(task) && Restarts.RanStably(task)
-            && task.Revision >= service.TemplateRevision && now - task.Meta.UpdatedAt < Memory
+            && task.Revision >= service.TemplateRevision && now - task.Meta.UpdatedAt < FailureWindow
             && (task.Run == 0 || service.Job!.Runs.Any(run => run.Number == task.Run && run.IsOpen)));
-        var worst = crashed.GroupBy(task => task.Place).MaxBy(slot => slot.Count())?.ToList() ?? [];
+        var worst = crashed.GroupBy(task => task.SlotKey).MaxBy(slot => slot.Count())?.ToList() ?? [];
         if (worst.Count < Defaults.CrashLoopFailures)
             return null;
         var last = worst.MaxBy(task => task.Meta.UpdatedAt)!;
@@ -157,14 +157,14 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return $"{name} exits with code 0, and is restarted";
         return StartGate.ReasonToWait(state, state.Service(task.ServiceId)!) is { } reason
             ? $"{name}: {reason}"
-            : $"{name} is still {task.Status.CurrentState.Word()}";
+            : $"{name} is still {task.Status.CurrentState.Name()}";
     }
 
     private string RemedyOf(Service service, ServiceTask task)
     {
         if (NodeFitness.IsLost(state, task))
             return "start that node, or replace it with swarmnet node replace";
-        if (Restarts.IsLast(state, task))
+        if (Restarts.IsFinal(state, task))
             return $"{Explain(service)}; to start it again, run swarmnet service update --force {ArgumentsOf(service)}";
         if (!state.IsUnplaced(task) || _explained++ >= MaxExplained)
             return RepairOf(service);

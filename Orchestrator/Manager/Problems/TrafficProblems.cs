@@ -8,12 +8,12 @@ internal static class TrafficProblems
     /// <summary>One firewall breaks many links, so a broken link is attributed to the node that has more.</summary>
     public static IEnumerable<Problem> Of(StateSnapshot state)
     {
-        if (state.Nodes.Values.All(node => node.Description.Networking is not { SilentPeers.IsEmpty: false }))
+        if (state.Nodes.Values.All(node => node.Description.Networking is not { UnreachablePeers.IsEmpty: false }))
             yield break;
         var nodes = state.Nodes.Values
             .Where(node => node is { IsReady: true, Number: > 0, Description.Networking.Error.Length: 0 })
             .ToDictionary(node => node.Number);
-        var links = nodes.Values.SelectMany(node => node.Description.Networking!.SilentPeers.Where(nodes.ContainsKey)
+        var links = nodes.Values.SelectMany(node => node.Description.Networking!.UnreachablePeers.Where(nodes.ContainsKey)
             .SelectMany(peer => new[] { (From: node.Number, To: peer), (From: peer, To: node.Number) }))
             .Distinct().ToLookup(link => link.From, link => link.To);
         var reported = new HashSet<int>();

@@ -101,7 +101,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     {
         var hasExclusive = context.Store.Current.TasksOn(id).Values
             .Any(task => ServiceOptions.Exclusive.Of(context.Store.Current.SpecOf(task)));
-        if (!await nodes.ChangeAsync(id, node => NodeChanges.Gone(node, hasExclusive, context.Now), ct))
+        if (!await nodes.ChangeAsync(id, node => NodeChanges.Left(node, hasExclusive, context.Now), ct))
             throw Removed(id);
         LogLeft(logger, id);
     }
@@ -178,7 +178,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private static NodeRole RoleOf(string text, Cluster cluster, CertificateAuthority ca)
     {
         if (cluster.Rotation is not null)
-            throw Refused(StatusCodes.Status409Conflict, CaRotations.NoJoins);
+            throw Refused(StatusCodes.Status409Conflict, CaRotations.JoinRefusal);
         if (!JoinToken.TryParse(text, out var token, out var problem))
             throw Malformed(problem);
         if (!token.IsFor(ca.Certificate))

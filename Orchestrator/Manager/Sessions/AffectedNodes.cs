@@ -26,7 +26,7 @@ internal static class AffectedNodes
                 case Table.Nodes when ManagerAddress(before, key) != ManagerAddress(change.Snapshot, key):
                     return null;
                 // The heartbeat period grows with the number of nodes.
-                case Table.Nodes when before.SilenceLimits.Heartbeat != change.Snapshot.SilenceLimits.Heartbeat:
+                case Table.Nodes when before.HeartbeatTimeouts.Heartbeat != change.Snapshot.HeartbeatTimeouts.Heartbeat:
                     return null;
                 case Table.Nodes:
                     nodes.Add(new NodeId(key.Key));

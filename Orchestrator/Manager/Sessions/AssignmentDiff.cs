@@ -17,7 +17,7 @@ namespace Orchestrator.Manager.Sessions;
 /// <param name="Held">the tasks whose stop is delayed: they were sent as running, whatever their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
 {
-    public static AssignmentView Nothing { get; } = new(TaskMap.Empty, []);
+    public static AssignmentView Empty { get; } = new(TaskMap.Empty, []);
 
     /// <summary>The cluster's format level then. A higher level can change how running tasks are supervised.</summary>
     public int Level { get; init; }
@@ -47,7 +47,7 @@ internal sealed record AssignmentDelta(
         ? null
         : new AssignmentSet
         {
-            Complete = last == 0, AppliesTo = last, ResultsIn = last + 1, Put = Put, Removed = Removed,
+            Complete = last == 0, AppliesTo = last, Number = last + 1, Put = Put, Removed = Removed,
         };
 }
 
@@ -56,9 +56,9 @@ internal static class AssignmentDiff
 {
     /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
     /// <param name="isHeld">whether a task must keep running for now, regardless of its desired state</param>
-    /// <param name="isOlderAgent">true for an agent of version 0.2 or earlier, like the other two flags</param>
+    /// <param name="lacksTeams">true for an agent of version 0.2 or earlier, like the other two flags</param>
     public static AssignmentDelta Between(
-        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false,
+        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool lacksTeams = false,
         bool lacksPods = false, bool lacksDrivers = false)
     {
         var tasks = state.TasksOn(node);
@@ -86,7 +86,7 @@ internal static class AssignmentDiff
             {
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
                 var mustStop = desired < TaskState.Shutdown
-                    && IsUnsupported(task!, state, assignment.Restrictions, isOlderAgent, lacksPods, lacksDrivers);
+                    && IsUnsupported(task!, state, assignment.Restrictions, lacksTeams, lacksPods, lacksDrivers);
                 put.Add(assignment with
                 {
                     Desired = mustStop ? TaskState.Shutdown : desired, DefersSuspension = keepsRunning,
@@ -98,9 +98,9 @@ internal static class AssignmentDiff
     }
 
     private static bool IsUnsupported(
-        ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool isOlderAgent, bool lacksPods,
+        ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool lacksTeams, bool lacksPods,
         bool lacksDrivers) =>
-        (isOlderAgent && NeedsNewerAgent(task, state.SpecOf(task), restrictions))
+        (lacksTeams && NeedsTeams(task, state.SpecOf(task), restrictions))
         || (lacksPods && NeedsPods(task, state.SpecOf(task), state))
         || (lacksDrivers && NeedsDrivers(task, state));
 
@@ -154,7 +154,7 @@ internal static class AssignmentDiff
     /// An agent downgraded to 0.2 after the placement would create the container with the default namespace's volumes
     /// and without its security settings. It ends the task instead, and the scheduler places the replacement.
     /// </summary>
-    private static bool NeedsNewerAgent(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
+    private static bool NeedsTeams(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
         task.Status.State is not (TaskState.Starting or TaskState.Running)
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
@@ -209,7 +209,7 @@ internal static class AssignmentDiff
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
             // A version 0.3 leader would replace the task, wrongly assuming that its partitioned node has stopped it.
-            ServiceLabels = state.Level >= Formats.DataSafety ? Exclusiveness.RequestedLabels(spec) : spec.Labels,
+            ServiceLabels = state.Level >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
             Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
@@ -218,7 +218,7 @@ internal static class AssignmentDiff
             Desired = task.Desired,
             Suspension = task.Suspension,
             StartsAfter = task.StartsAfter,
-            Known = task.Status,
+            StoredStatus = task.Status,
             Template = spec.Template with
             {
                 Container = spec.Template.Container with { StopGracePeriod = state.StopGraceOf(task.ServiceId) },

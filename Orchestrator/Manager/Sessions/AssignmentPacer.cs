@@ -48,7 +48,7 @@ internal sealed class AssignmentPacer(TimeProvider time)
     {
         while (true)
         {
-            await sessions.NudgeInBatchesAsync(TakeDue(out var isLimited));
+            await sessions.WakeInBatchesAsync(TakeDue(out var isLimited));
             if (isLimited)
                 await Task.Delay(Interval, time, ct);
             else

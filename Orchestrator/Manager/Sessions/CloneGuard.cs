@@ -25,7 +25,7 @@ internal sealed class CloneGuard(SessionsContext context)
     {
         var isRecorded = address.Length > 0 && context.State.Node(node)?.CloneAddress == address;
         var hasOtherSession = context.Sessions.Find(node) is { Closed.IsCompleted: false } session
-            && session.Address != address && !context.IsSilent(node);
+            && session.Address != address && !context.IsOverdue(node);
         if (!isRecorded && !hasOtherSession)
             return;
         var now = context.Sessions.Now;
@@ -33,7 +33,7 @@ internal sealed class CloneGuard(SessionsContext context)
             (node, address), new Attempts(now, now), (_, old) => old with { Last = now });
         // Only a later heartbeat proves that the original is alive: one may have been in flight at the first attempt.
         var isOriginalAlive = context.Sessions.LastSeen.GetValueOrDefault(node.Value).At
-            > attempts.First + (context.State.SilenceLimits.Heartbeat / 2);
+            > attempts.First + (context.State.HeartbeatTimeouts.Heartbeat / 2);
         if (!isRecorded && isOriginalAlive && context.State.Level >= Formats.Version05)
             await context.Nodes.ChangeAsync(
                 node, row => row.CloneAddress.Length == 0 ? row with { CloneAddress = address } : null, ct);
@@ -42,7 +42,7 @@ internal sealed class CloneGuard(SessionsContext context)
     }
 
     /// <summary>Clears the records of the clones that no longer connect.</summary>
-    public async Task ForgetGoneAsync(CancellationToken ct)
+    public async Task ClearExpiredAsync(CancellationToken ct)
     {
         var oldest = context.Sessions.Now - Expiry;
         foreach (var expired in _refused.Where(pair => pair.Value.Last < oldest))
@@ -51,16 +51,16 @@ internal sealed class CloneGuard(SessionsContext context)
             return;
         try
         {
-            foreach (var node in context.State.Nodes.Values.Where(IsGone))
+            foreach (var node in context.State.Nodes.Values.Where(IsExpired))
                 await context.Nodes.ChangeAsync(
-                    node.Id, row => IsGone(row) ? row with { CloneAddress = "" } : null, ct);
+                    node.Id, row => IsExpired(row) ? row with { CloneAddress = "" } : null, ct);
         }
         catch (ProposalException)
         {
             // The next call retries.
         }
 
-        bool IsGone(Node node) => node.CloneAddress.Length > 0 && !_refused.ContainsKey((node.Id, node.CloneAddress));
+        bool IsExpired(Node node) => node.CloneAddress.Length > 0 && !_refused.ContainsKey((node.Id, node.CloneAddress));
     }
 
     private sealed record Attempts(DateTimeOffset First, DateTimeOffset Last);

@@ -39,7 +39,7 @@ public sealed class Dispatcher
         Clones = new CloneGuard(_shared);
         _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
         {
-            AfterCheck = ct => Task.WhenAll(Guests.ForgetLostAsync(ct), Clones.ForgetGoneAsync(ct)),
+            AfterCheck = ct => Task.WhenAll(Guests.ReleaseLostAsync(ct), Clones.ClearExpiredAsync(ct)),
         };
         _dataPaths = new DataPathMonitor(context, _shared.Nodes);
         Admission = new Admission(context, _shared.Nodes, logger);
@@ -55,7 +55,7 @@ public sealed class Dispatcher
     internal CloneGuard Clones { get; }
 
     /// <summary>Cancelled while <see cref="RunAsync"/> is not running.</summary>
-    internal CancellationToken Life { get; private set; } = new(canceled: true);
+    internal CancellationToken Lifetime { get; private set; } = new(canceled: true);
 
     public UsageSnapshot Usage => _shared.Usage.Current;
 
@@ -66,7 +66,7 @@ public sealed class Dispatcher
         var first = RouteTable.Of(_context.Store.Current);
         _shared.Held.Begin(before: null, first);
         _shared.Table = first;
-        Life = stop.Token;
+        Lifetime = stop.Token;
         Task[] loops =
         [
             WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token), _shared.Held.RunAsync(stop.Token),
@@ -88,7 +88,7 @@ public sealed class Dispatcher
     }
 
     /// <summary>Sends the changed <see cref="DispatchingContext.ManagerAddresses"/> to the agents.</summary>
-    public void ManagersChanged() => _shared.Sessions.Nudge(_shared.Sessions.Nodes);
+    public void ManagersChanged() => _shared.Sessions.Wake(_shared.Sessions.Nodes);
 
     /// <summary>Serves a node's session until it ends.</summary>
     /// <param name="address">IP address the agent connects from</param>
@@ -110,7 +110,7 @@ public sealed class Dispatcher
     /// <summary>Queues a stream invitation on the node's session, without waiting for one.</summary>
     internal InviteOutcome Invite(NodeId node, StreamInvitation invitation)
     {
-        if (_shared.Sessions.Find(node) is not { HasBegun: true, Hello: { } hello } session)
+        if (_shared.Sessions.Find(node) is not { IsStarted: true, Hello: { } hello } session)
             return _context.Store.Current.Node(node) is { IsDown: false }
                 ? InviteOutcome.NoSession
                 : InviteOutcome.NodeDown;
@@ -136,7 +136,7 @@ public sealed class Dispatcher
                 _liveness.NodesChanged();
                 _dataPaths.NodesChanged();
             }
-            await _shared.Sessions.NudgeInBatchesAsync(
+            await _shared.Sessions.WakeInBatchesAsync(
                 AffectedNodes.Of(before.State, change, _pacer.Add) ?? _shared.Sessions.Nodes);
             before = next;
         }
@@ -178,7 +178,7 @@ public sealed class Dispatcher
             await _broadcast.WaitAsync(ct);
             var next = _shared.Table;
             var impact = new RouteImpact(sent, next);
-            await _shared.Sessions.NudgeInBatchesAsync(_shared.Sessions.Nodes.Where(impact.Concerns).ToHashSet());
+            await _shared.Sessions.WakeInBatchesAsync(_shared.Sessions.Nodes.Where(impact.Affects).ToHashSet());
             sent = next.Routes;
             await Task.Delay(BatchDelay, _context.Time, ct);
         }

@@ -6,16 +6,16 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>The leader's metrics for agent sessions.</summary>
 internal static class DispatcherInstruments
 {
-    public static readonly UpDownCounter<long> Sessions = Instruments.Present(
+    public static readonly UpDownCounter<long> Sessions = Instruments.Gauge(
         "swarmnet_dispatcher_sessions", "Nodes that have a session with this leader");
 
-    public static readonly UpDownCounter<long> WaitingReports = Instruments.Present(
+    public static readonly UpDownCounter<long> WaitingReports = Instruments.Gauge(
         "swarmnet_dispatcher_waiting_reports", "Node status reports waiting to be written");
 
     private static readonly Counter<long> Statuses = Instruments.Count(
         "swarmnet_dispatcher_statuses_total", "Task status updates written on behalf of nodes");
 
-    private static readonly Histogram<double> SchedulingDelay = Instruments.Seconds(
+    private static readonly Histogram<double> SchedulingDelay = Instruments.DurationHistogram(
         "swarm_dispatcher_scheduling_delay_seconds",
         "Scheduling delay is the time a task takes to go from NEW to RUNNING state.");
 

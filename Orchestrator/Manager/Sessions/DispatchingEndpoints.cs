@@ -22,13 +22,13 @@ public static class DispatchingEndpoints
     private const int MaxTaskLogsBytes = 1024 * 1024;
 
     /// <param name="routes">the routes of the cluster port only</param>
-    /// <param name="leading">the dispatcher of this leadership; null while this manager does not lead</param>
+    /// <param name="currentDispatcher">the dispatcher of this leadership; null while this manager does not lead</param>
     /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
     public static void Map(
-        IEndpointRouteBuilder routes, StateStore store, Func<Dispatcher?> leading, Func<string> leaderAddress,
+        IEndpointRouteBuilder routes, StateStore store, Func<Dispatcher?> currentDispatcher, Func<string> leaderAddress,
         TimeProvider? time = null)
     {
-        var gate = new LeaderGate(leading, leaderAddress);
+        var gate = new LeaderGate(currentDispatcher, leaderAddress);
         routes.MapGet(ClusterPaths.Ca, context => CaAsync(context, store)).Requires(Verb.Read, "ca-certificate");
         routes.MapPost(ClusterPaths.CatchUp, context => CatchUpAsync(context, store, time ?? TimeProvider.System))
             .Requires(Verb.Read, "ca-certificate");
@@ -49,14 +49,14 @@ public static class DispatchingEndpoints
 
         IEndpointConventionBuilder Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
             routes.MapPost(
-                path, context => gate.PassAsync(context, (dispatcher, ct) => handle(context, dispatcher, ct)));
+                path, context => gate.ServeAsync(context, (dispatcher, ct) => handle(context, dispatcher, ct)));
     }
 
     private static Task CaAsync(HttpContext context, StateStore store)
     {
         var cluster = ClusterOf(store.Current);
         if (cluster.Rotation is not null)
-            throw new RefusedException(StatusCodes.Status409Conflict, CaRotations.NoJoins);
+            throw new RefusedException(StatusCodes.Status409Conflict, CaRotations.JoinRefusal);
         context.Response.ContentType = "application/x-pem-file";
         return context.Response.WriteAsync(cluster.CaCertificate, context.RequestAborted);
     }
@@ -76,7 +76,7 @@ public static class DispatchingEndpoints
     /// <summary>Only the leader checks join tokens: a follower may not know of a rotation yet.</summary>
     private static async ValueTask<Caller> AuthenticateJoinAsync(HttpContext context, LeaderGate gate)
     {
-        await gate.PassAsync(context, async (dispatcher, ct) =>
+        await gate.ServeAsync(context, async (dispatcher, ct) =>
         {
             var request = await ReadAsync<JoinRequest>(context, MaxBodyBytes, ct);
             dispatcher.Admission.RequireJoinToken(request.Token);
@@ -134,7 +134,7 @@ public static class DispatchingEndpoints
     {
         var peer = ClusterCall.PeerOf(context);
         await dispatcher.Clones.RequireOriginalAsync(peer.NodeId, AddressOf(context), ct);
-        LongBody.Allow(context);
+        StreamingBody.Allow(context);
         var streams = new DuplexStreams(context.Request.BodyReader, context.Response.Body);
         context.Response.ContentType = ClusterPaths.BodyType;
         await context.Response.StartAsync(ct);
@@ -146,7 +146,7 @@ public static class DispatchingEndpoints
     private static async Task LogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var peer = ClusterCall.PeerOf(context);
-        LongBody.Allow(context);
+        StreamingBody.Allow(context);
         var request = (string)context.Request.RouteValues["requestId"]!;
         try
         {
@@ -190,11 +190,11 @@ public static class DispatchingEndpoints
     }
 
     private static string AddressOf(HttpContext context) =>
-        context.Connection.RemoteIpAddress is { } address ? ClientAddress.Plain(address).ToString() : "";
+        context.Connection.RemoteIpAddress is { } address ? ClientAddress.Unmap(address).ToString() : "";
 
     private static async Task<T> ReadAsync<T>(HttpContext context, int maxBytes, CancellationToken ct) =>
         RecordSerializer.Deserialize<T>(await ClusterCall.ReadAsync(context, maxBytes, ct));
 
-    private static Task WriteAsync<T>(HttpContext context, T answer, CancellationToken ct) =>
-        ClusterCall.WriteAsync(context, RecordSerializer.Serialize(answer), ct);
+    private static Task WriteAsync<T>(HttpContext context, T response, CancellationToken ct) =>
+        ClusterCall.WriteAsync(context, RecordSerializer.Serialize(response), ct);
 }

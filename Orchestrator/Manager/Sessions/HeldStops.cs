@@ -11,13 +11,13 @@ namespace Orchestrator.Manager.Sessions;
 internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
 {
     /// <summary>The timeout per node, counted while it has a session. A busy host needs a few seconds.</summary>
-    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The overall timeout. A node without a session normally reconnects or is marked down much sooner, but a daemon in
     /// a crash loop would otherwise block all updates.
     /// </summary>
-    public static readonly TimeSpan LongestLimit = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan TotalTimeout = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private readonly Signal _added = new(clock);
@@ -69,7 +69,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     {
         while (true)
         {
-            GiveUp();
+            ReleaseTimedOut();
             if (NextCheck() is { } wait)
                 await _added.WaitAsync(wait, ct);
             else
@@ -78,7 +78,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     }
 
     /// <summary>Stops waiting for the nodes that have timed out.</summary>
-    public void GiveUp() => Release(held =>
+    public void ReleaseTimedOut() => Release(held =>
     {
         if (TimeUntilCheck(held) > TimeSpan.Zero)
             return false;
@@ -94,11 +94,11 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     /// <summary>The node's remaining time. Its own timeout does not run while it has no session.</summary>
     private TimeSpan TimeLeftFor(NodeId node, HeldStop held)
     {
-        var all = LongestLimit - clock.GetElapsedTime(held.Since);
-        var own = sessions.Find(node) is { } session
-            ? Limit - clock.GetElapsedTime(Math.Max(held.Since, session.Since))
-            : Limit;
-        return all < own ? all : own;
+        var totalLeft = TotalTimeout - clock.GetElapsedTime(held.Since);
+        var nodeLeft = sessions.Find(node) is { } session
+            ? NodeTimeout - clock.GetElapsedTime(Math.Max(held.Since, session.Since))
+            : NodeTimeout;
+        return totalLeft < nodeLeft ? totalLeft : nodeLeft;
     }
 
     private TimeSpan? NextCheck()
@@ -107,20 +107,20 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             return _stops.Count == 0 ? null : _stops.Min(TimeUntilCheck);
     }
 
-    private void Release(Func<HeldStop, bool> isOver)
+    private void Release(Func<HeldStop, bool> shouldRelease)
     {
         var nodes = new HashSet<NodeId>();
         lock (_gate)
             _stops.RemoveAll(stop =>
             {
-                if (!isOver(stop))
+                if (!shouldRelease(stop))
                     return false;
                 foreach (var task in stop.Tasks)
                     if (_held.GetValueOrDefault(task.Id) == stop && _held.Remove(task.Id))
                         nodes.Add(task.NodeId!.Value);
                 return true;
             });
-        sessions.Nudge(nodes);
+        sessions.Wake(nodes);
     }
 
     /// <summary>Tasks that have just stopped serving. They keep running until their node receives the stop.</summary>
@@ -144,12 +144,12 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     {
         var service = table.Routes.Services[id.Value];
         return table.State.Nodes.Values
-            .Where(node => MaySend(node) && service.IsVisibleTo(table.CarriedBy(node.Id)))
+            .Where(node => MaySend(node) && service.IsVisibleTo(table.NetworksFor(node.Id)))
             .Select(node => node.Id);
     }
 
     private static bool MaySend(Node? node) =>
-        RouteChanges.IsReached(node) && node!.Description.Networking is not null;
+        RouteChanges.IsReachable(node) && node!.Description.Networking is not null;
 
     /// <summary>The held tasks of one service.</summary>
     private sealed class HeldStop(ulong version, long since, HashSet<NodeId> awaited)
@@ -161,7 +161,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         public long Since => since;
 
         /// <summary>No node times out before this much time has elapsed; then each node's timeout is checked.</summary>
-        public TimeSpan MinWait { get; set; } = Limit;
+        public TimeSpan MinWait { get; set; } = NodeTimeout;
 
         /// <summary>The nodes that may still route to the tasks.</summary>
         public HashSet<NodeId> Awaited => awaited;

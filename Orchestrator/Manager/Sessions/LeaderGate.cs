@@ -10,24 +10,24 @@ internal sealed class LeaderGate(Func<Dispatcher?> leading, Func<string> leaderA
 {
     /// <param name="handle">its token is cancelled when the client disconnects or leadership is lost</param>
     /// <exception cref="RefusedException">this manager is not, or is no longer, the leader</exception>
-    public async Task PassAsync(HttpContext context, Func<Dispatcher, CancellationToken, Task> handle)
+    public async Task ServeAsync(HttpContext context, Func<Dispatcher, CancellationToken, Task> handle)
     {
         var aborted = context.RequestAborted;
-        if (leading() is not { Life.IsCancellationRequested: false } dispatcher)
-            throw NotLeading();
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, dispatcher.Life);
+        if (leading() is not { Lifetime.IsCancellationRequested: false } dispatcher)
+            throw NotLeader();
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, dispatcher.Lifetime);
         try
         {
             await handle(dispatcher, linked.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or ProposalException
-            && dispatcher.Life.IsCancellationRequested && !aborted.IsCancellationRequested)
+            && dispatcher.Lifetime.IsCancellationRequested && !aborted.IsCancellationRequested)
         {
-            throw NotLeading();
+            throw NotLeader();
         }
     }
 
-    private RefusedException NotLeading()
+    private RefusedException NotLeader()
     {
         var leader = leaderAddress();
         return new RefusedException(

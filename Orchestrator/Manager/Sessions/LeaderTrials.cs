@@ -11,14 +11,14 @@ namespace Orchestrator.Manager.Sessions;
 /// </summary>
 internal static class LeaderTrials
 {
-    public static bool Holds(ServiceTask? task) =>
-        task?.Status is { State: TaskState.Starting, Trial: TrialHolder.Leader };
+    public static bool IsOnTrial(ServiceTask? task) =>
+        task?.Status is { State: TaskState.Starting, Trial: TrialKind.Leader };
 
     /// <summary>Rebuilds the withheld report, which the agent does not repeat.</summary>
     public static ReportedStatus ReportOf(ServiceTask task) => new(task.NodeId!.Value, new TaskStatusUpdate
     {
         TaskId = task.Id,
-        Status = task.Status with { State = TaskState.Running, Message = "started", StoredTrial = TrialHolder.None },
+        Status = task.Status with { State = TaskState.Running, Message = "started", StoredTrial = TrialKind.None },
     });
 
     /// <returns>the status to store</returns>
@@ -34,15 +34,15 @@ internal static class LeaderTrials
         // An agent cannot detect ports without the process id, so such a task is assumed to listen.
         var listens = reported.Detected is { Listening.IsEmpty: false } || reported.Container is not { Pid: > 0 };
         var since = task.Meta.UpdatedAt;
-        var isOver = Holds(task) && (now >= since + trial || now < since);
-        var hasPassed = isOver && listens && reported.Serves && reported.Detected == task.Status.Detected;
+        var isOver = IsOnTrial(task) && (now >= since + trial || now < since);
+        var hasPassed = isOver && listens && reported.IsServing && reported.Detected == task.Status.Detected;
         return hasPassed
             ? reported
             : reported with
             {
                 State = TaskState.Starting,
                 Message = ReleasedTexts.LeaderTrial,
-                StoredTrial = state.Level < Formats.Version05 ? TrialHolder.None : TrialHolder.Leader,
+                StoredTrial = state.Level < Formats.Version05 ? TrialKind.None : TrialKind.Leader,
             };
     }
 }

@@ -30,7 +30,7 @@ internal static class NodeChanges
         if (state.Level < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
             description = description with { Networking = failing with { ProxyError = "" } };
         if (state.Level < Formats.Version05 && description.Networking is { } observed)
-            description = description with { Networking = observed with { FailingRoutes = [], SilentPeers = [] } };
+            description = description with { Networking = observed with { FailingRoutes = [], UnreachablePeers = [] } };
         // A version 0.2 leader would ignore memory pressure, and its managers would derive different events.
         if (state.Level < Formats.Usage)
             description = description.WithMemoryPressure("");
@@ -47,32 +47,32 @@ internal static class NodeChanges
     }
 
     /// <summary>The node has missed heartbeats, but is not yet considered down.</summary>
-    /// <param name="hasHungUp">the node's host closed the session</param>
-    public static Node? Suspect(Node node, bool hasHungUp, DateTimeOffset now)
+    /// <param name="hasClosed">the node's host closed the session</param>
+    public static Node? Suspect(Node node, bool hasClosed, DateTimeOffset now)
     {
         if (!node.IsReady)
             return null;
         var status = node.Status with
         {
             State = NodeState.Unknown,
-            Message = hasHungUp ? ReleasedTexts.NodeWithoutDaemon : "missed heartbeats",
-            StoredConditions = hasHungUp ? NodeConditions.NoDaemon : NodeConditions.None,
+            Message = hasClosed ? ReleasedTexts.NodeWithoutDaemon : "missed heartbeats",
+            StoredConditions = hasClosed ? NodeConditions.NoDaemon : NodeConditions.None,
             Since = now,
         };
         return node with { Status = status, Meta = node.Meta.Touched(now) };
     }
 
     /// <summary>The node's heartbeat timeout has expired.</summary>
-    /// <param name="hasHungUp">the node's host closed the session</param>
-    public static Node? Lost(Node node, bool hasHungUp, DateTimeOffset now) => hasHungUp || node.Status.HasNoDaemon
+    /// <param name="hasClosed">the node's host closed the session</param>
+    public static Node? Lost(Node node, bool hasClosed, DateTimeOffset now) => hasClosed || node.Status.HasNoDaemon
         ? Down(node, $"{HeartbeatFailure}; {ReleasedTexts.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
         : Down(node, HeartbeatFailure, now);
 
     /// <summary>The node has left the cluster after stopping its tasks, so exclusive tasks can be replaced.</summary>
-    public static Node? Gone(Node node, bool hasExclusiveTasks, DateTimeOffset now)
+    public static Node? Left(Node node, bool hasExclusiveTasks, DateTimeOffset now)
     {
-        var gone = Down(node, ReleasedTexts.NodeLeft, now, NodeConditions.Left);
-        return hasExclusiveTasks && gone is not null ? gone with { Status = gone.Status.AsFenced() } : gone;
+        var left = Down(node, ReleasedTexts.NodeLeft, now, NodeConditions.Left);
+        return hasExclusiveTasks && left is not null ? left with { Status = left.Status.AsFenced() } : left;
     }
 
     public static Node? Down(

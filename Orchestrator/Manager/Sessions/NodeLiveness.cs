@@ -7,28 +7,28 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <param name="Suspects">nodes that get no new tasks from now on</param>
 /// <param name="Fenced">nodes whose lease has expired, so that they must have stopped their exclusive tasks</param>
-internal sealed record LivenessVerdict(
+internal sealed record LivenessResult(
     ImmutableArray<NodeId> Suspects, ImmutableArray<NodeId> Lost, ImmutableArray<NodeId> Fenced);
 
 /// <summary>A node's last heartbeat.</summary>
-/// <param name="HasHungUp">the host has closed the session since: the daemon has stopped, but the host is up</param>
-internal readonly record struct LastBeat(DateTimeOffset At, bool HasHungUp = false);
+/// <param name="HasClosed">the host has closed the session since: the daemon has stopped, but the host is up</param>
+internal readonly record struct LastHeartbeat(DateTimeOffset At, bool HasClosed = false);
 
 /// <summary>The last heartbeat of each node, by node ID. Empty when the leadership begins.</summary>
 /// <param name="StartedAt">when this manager began to receive heartbeats</param>
-internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastBeat> LastSeen, DateTimeOffset StartedAt)
+internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastHeartbeat> LastSeen, DateTimeOffset StartedAt)
 {
     /// <summary>The nodes that existed at the start. Their stored times are from another manager's clock.</summary>
-    public IReadOnlySet<string> Former { get; init; } = ImmutableHashSet<string>.Empty;
+    public IReadOnlySet<string> InitialNodes { get; init; } = ImmutableHashSet<string>.Empty;
 
     /// <summary>When this manager last resumed after a stall. Its own stall must not count against the nodes.</summary>
     public DateTimeOffset ResumedAt { get; init; }
 
-    /// <summary>Several nodes timed out and at most one responds: see <see cref="NodeLiveness.Listen"/>.</summary>
-    public bool IsAlone { get; init; }
+    /// <summary>Several nodes timed out and at most one responds: see <see cref="NodeLiveness.Adjust"/>.</summary>
+    public bool MayBeIsolated { get; init; }
 
     /// <summary>Empty when unknown.</summary>
-    public string Self { get; init; } = "";
+    public string LocalNodeId { get; init; } = "";
 }
 
 /// <summary>The failure detector: decides which nodes are suspect and which are down. Pure.</summary>
@@ -52,7 +52,7 @@ internal static class NodeLiveness
     /// Added to the heartbeat timeout of the manager's own node. That host is evidently up, so only an agent that stays
     /// broken is a reason to replace its tasks.
     /// </summary>
-    private static readonly TimeSpan OwnNodeGrace = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LocalNodeGrace = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// Detects problems on the manager's own side. If several nodes time out together and only the manager's own is
@@ -60,30 +60,30 @@ internal static class NodeLiveness
     /// the first-contact timeout again. This affects only a single manager: with several, it would lose leadership.
     /// The timeouts also start only with the first heartbeat from any node, which can be slow on a busy host.
     /// </summary>
-    public static HeartbeatLog Listen(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
+    public static HeartbeatLog Adjust(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
     {
         if (beats.LastSeen.Count == 0 && now < beats.StartedAt + Grace)
             return beats with { ResumedAt = now };
-        var timeout = state.SilenceLimits.Heartbeat * OverduePeriods;
+        var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
-        if (beats.LastSeen.TryGetValue(beats.Self, out var own) && own.At + timeout <= now && now < own.At + Grace)
+        if (beats.LastSeen.TryGetValue(beats.LocalNodeId, out var own) && own.At + timeout <= now && now < own.At + Grace)
             return beats with { ResumedAt = now };
         var (responsive, overdue) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))
         {
-            if (beats.LastSeen.GetValueOrDefault(node.Key).HasHungUp || !IsOverdue(timeout, node, beats, now))
+            if (beats.LastSeen.GetValueOrDefault(node.Key).HasClosed || !IsOverdue(timeout, node, beats, now))
                 responsive++;
             else
                 overdue++;
             if (responsive > 1)
-                return beats.IsAlone ? beats with { IsAlone = false, ResumedAt = now } : beats;
+                return beats.MayBeIsolated ? beats with { MayBeIsolated = false, ResumedAt = now } : beats;
         }
-        return beats with { IsAlone = beats.IsAlone || overdue > 1 };
+        return beats with { MayBeIsolated = beats.MayBeIsolated || overdue > 1 };
     }
 
-    public static LivenessVerdict Judge(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
+    public static LivenessResult Evaluate(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
     {
-        var limits = state.SilenceLimits;
+        var limits = state.HeartbeatTimeouts;
         var suspects = ImmutableArray.CreateBuilder<NodeId>();
         var lost = ImmutableArray.CreateBuilder<NodeId>();
         var fenced = ImmutableArray.CreateBuilder<NodeId>();
@@ -94,7 +94,7 @@ internal static class NodeLiveness
                 suspects.Add(node.Id);
             else if (IsFenced(state, node, beats, now))
                 fenced.Add(node.Id);
-        return new LivenessVerdict(suspects.ToImmutable(), lost.ToImmutable(), fenced.ToImmutable());
+        return new LivenessResult(suspects.ToImmutable(), lost.ToImmutable(), fenced.ToImmutable());
     }
 
     /// <summary>
@@ -107,7 +107,7 @@ internal static class NodeLiveness
             || !node.Description.Abilities.HasFlag(AgentAbilities.ProbesAndFencing))
             return false;
         var lastContact = beats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : beats.StartedAt;
-        var leaseEnd = lastContact + Exclusiveness.Lease + Exclusiveness.Margin;
+        var leaseEnd = lastContact + ExclusiveServices.Lease + ExclusiveServices.Margin;
         if (leaseEnd > now)
             return false;
         var exclusive = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()
@@ -119,19 +119,19 @@ internal static class NodeLiveness
     private static TimeSpan LongestGraceOf(StateSnapshot state, ServiceId service) => state.RevisionsOf(service)
         .Max(revision => revision.Spec.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod);
 
-    public static bool IsLost(Node node, HeartbeatLog beats, SilenceLimits limits, DateTimeOffset now)
+    public static bool IsLost(Node node, HeartbeatLog beats, HeartbeatTimeouts limits, DateTimeOffset now)
     {
         if (node.IsDown)
             return false;
-        var mayRestart = beats.LastSeen.TryGetValue(node.Key, out var last) && last.HasHungUp
+        var mayRestart = beats.LastSeen.TryGetValue(node.Key, out var last) && last.HasClosed
             && limits.Down < Defaults.DaemonRestart;
         var time = mayRestart ? Defaults.DaemonRestart : limits.Down;
-        if (node.Key == beats.Self)
-            time += OwnNodeGrace;
-        return IsOverdue(beats.IsAlone ? time + Grace : time, node, beats, now);
+        if (node.Key == beats.LocalNodeId)
+            time += LocalNodeGrace;
+        return IsOverdue(beats.MayBeIsolated ? time + Grace : time, node, beats, now);
     }
 
-    public static bool IsSuspect(Node node, HeartbeatLog beats, SilenceLimits limits, DateTimeOffset now) =>
+    public static bool IsSuspect(Node node, HeartbeatLog beats, HeartbeatTimeouts limits, DateTimeOffset now) =>
         node.IsReady && IsOverdue(limits.Suspect, node, beats, now);
 
     private static bool IsOverdue(TimeSpan time, Node node, HeartbeatLog beats, DateTimeOffset now)
@@ -140,7 +140,7 @@ internal static class NodeLiveness
             return last.At >= beats.ResumedAt
                 ? last.At + time <= now
                 : beats.ResumedAt + (time * FirstContactFactor) <= now;
-        var joinedLater = node.Status.Since > beats.StartedAt && !beats.Former.Contains(node.Key);
+        var joinedLater = node.Status.Since > beats.StartedAt && !beats.InitialNodes.Contains(node.Key);
         var waitingSince = joinedLater ? node.Status.Since : beats.StartedAt;
         return (waitingSince > beats.ResumedAt ? waitingSince : beats.ResumedAt) + (time * FirstContactFactor) <= now;
     }
@@ -170,8 +170,8 @@ internal sealed partial class LivenessLoop(
     {
         var beats = new HeartbeatLog(sessions.LastSeen, sessions.Now)
         {
-            Former = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
-            Self = context.Self,
+            InitialNodes = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
+            LocalNodeId = context.Self,
         };
         // Each round uses the time at which it was due, so that a stall anywhere in the loop is discounted.
         var now = sessions.Now;
@@ -182,8 +182,8 @@ internal sealed partial class LivenessLoop(
             if (Limits.Down < previous.Down)
                 beats = beats with { ResumedAt = sessions.Now };
             previous = Limits;
-            beats = NodeLiveness.Listen(state, beats, now);
-            await ApplyAsync(NodeLiveness.Judge(state, beats, now), beats, ct);
+            beats = NodeLiveness.Adjust(state, beats, now);
+            await ApplyAsync(NodeLiveness.Evaluate(state, beats, now), beats, ct);
             ForgetRemoved(state);
             await AfterCheck(ct);
             if (IsSingleNode)
@@ -208,15 +208,15 @@ internal sealed partial class LivenessLoop(
             sessions.DiscountStall(late);
             if (late < Limits.Suspect)
                 continue;
-            LogStandstill(logger, late.TotalSeconds);
+            LogStalled(logger, late.TotalSeconds);
             beats = beats with { ResumedAt = sessions.Now };
         }
     }
 
-    private Task ApplyAsync(LivenessVerdict verdict, HeartbeatLog beats, CancellationToken ct) => Task.WhenAll([
-        .. verdict.Suspects.Select(node => SuspectAsync(node, beats, ct)),
-        .. verdict.Lost.Select(node => ExpireAsync(node, beats, ct)),
-        .. verdict.Fenced.Select(node => FenceAsync(node, beats, ct)),
+    private Task ApplyAsync(LivenessResult result, HeartbeatLog beats, CancellationToken ct) => Task.WhenAll([
+        .. result.Suspects.Select(node => SuspectAsync(node, beats, ct)),
+        .. result.Lost.Select(node => ExpireAsync(node, beats, ct)),
+        .. result.Fenced.Select(node => FenceAsync(node, beats, ct)),
     ]);
 
     private void ForgetRemoved(StateSnapshot state)
@@ -254,7 +254,7 @@ internal sealed partial class LivenessLoop(
         TryChangeAsync(
             id,
             node => isOverdue(node)
-                ? mark(node, sessions.LastSeen.GetValueOrDefault(id.Value).HasHungUp, context.Now)
+                ? mark(node, sessions.LastSeen.GetValueOrDefault(id.Value).HasClosed, context.Now)
                 : null,
             ct);
 
@@ -267,7 +267,7 @@ internal sealed partial class LivenessLoop(
 
     private bool IsSingleNode => context.Store.Current.Nodes is { Count: 1 } nodes && nodes.ContainsKey(context.Self);
 
-    private SilenceLimits Limits => context.Store.Current.SilenceLimits;
+    private HeartbeatTimeouts Limits => context.Store.Current.HeartbeatTimeouts;
 
     private async Task<bool> TryChangeAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {
@@ -294,5 +294,5 @@ internal sealed partial class LivenessLoop(
 
     [LoggerMessage(LogLevel.Information,
         "This manager stalled for {Seconds:0.0} s: extending the heartbeat timeouts of the nodes")]
-    private static partial void LogStandstill(ILogger logger, double seconds);
+    private static partial void LogStalled(ILogger logger, double seconds);
 }

@@ -11,10 +11,10 @@ internal sealed class NodeSession(NodeId node, long since)
     public const int QueueLimit = 64;
 
     private readonly TaskCompletionSource<string> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Channel<bool> _nudges = Channel.CreateBounded<bool>(
+    private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    private volatile bool _hasBegun;
+    private volatile bool _isStarted;
     private volatile AgentHello? _hello;
 
     public NodeId Node { get; } = node;
@@ -33,11 +33,11 @@ internal sealed class NodeSession(NodeId node, long since)
         set => _hello = value;
     }
 
-    /// <inheritdoc cref="SessionTable.Begin"/>
-    public bool HasBegun
+    /// <inheritdoc cref="SessionTable.MarkStarted"/>
+    public bool IsStarted
     {
-        get => _hasBegun;
-        set => _hasBegun = value;
+        get => _isStarted;
+        set => _isStarted = value;
     }
 
     /// <summary>Completes with the reason when the session is to end, or has ended.</summary>
@@ -59,9 +59,9 @@ internal sealed class NodeSession(NodeId node, long since)
     }
 
     /// <summary>Wakes the session to check the state. Calls are coalesced until it does.</summary>
-    public void Nudge() => _nudges.Writer.TryWrite(true);
+    public void Wake() => _wakeUps.Writer.TryWrite(true);
 
-    public async Task NudgedAsync(CancellationToken ct) => await _nudges.Reader.ReadAsync(ct);
+    public async Task WaitForWakeAsync(CancellationToken ct) => await _wakeUps.Reader.ReadAsync(ct);
 
-    public void Close(string why) => _closed.TrySetResult(why);
+    public void Close(string reason) => _closed.TrySetResult(reason);
 }

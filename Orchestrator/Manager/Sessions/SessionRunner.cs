@@ -17,25 +17,25 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     public async Task<bool> RunAsync(DuplexStreams streams, string address, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var follower = new SessionFollower(session, context, address);
-        session.TrySend(follower.Settings);
-        context.Sessions.Begin(session);
-        var receiving = EndReasonAsync(ReceiveAsync(streams.Input, follower, stop.Token), "closed by the agent");
+        var watcher = new SessionWatcher(session, context, address);
+        session.TrySend(watcher.Settings);
+        context.Sessions.MarkStarted(session);
+        var receiving = EndReasonAsync(ReceiveAsync(streams.Input, watcher, stop.Token), "closed by the agent");
         var sent = SendAsync(streams.Output, stop.Token);
         var sending = EndReasonAsync(sent, "all messages were sent");
-        var following = EndReasonAsync(follower.RunAsync(stop.Token), "no more messages to send");
+        var watching = EndReasonAsync(watcher.RunAsync(stop.Token), "no more messages to send");
 
         // The follower only queues its last message, so wait for the sender instead.
         var first = await Task.WhenAny(session.Closed, receiving, sending);
         var why = await first;
         context.Sessions.Remove(session, why);
         await stop.CancelAsync();
-        await Task.WhenAll(receiving, sending, following);
+        await Task.WhenAll(receiving, sending, watching);
         LogEnded(logger, session.Node, why);
         return first == sending && sent.IsCompletedSuccessfully;
     }
 
-    private async Task ReceiveAsync(PipeReader input, SessionFollower follower, CancellationToken ct)
+    private async Task ReceiveAsync(PipeReader input, SessionWatcher watcher, CancellationToken ct)
     {
         while (true)
         {
@@ -47,24 +47,24 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
             context.Sessions.Touch(session.Node);
             // The node may be stored as suspect, and must become ready again.
             if (context.State.Node(session.Node) is { Status.State: NodeState.Unknown })
-                session.Nudge();
+                session.Wake();
             switch (message)
             {
                 case AgentHello hello:
-                    follower.Greet(hello);
+                    watcher.OnHello(hello);
                     break;
-                case var _ when !follower.IsDescribed:
+                case var _ when !watcher.HasHello:
                     throw new InvalidDataException("the first message of the session is not a hello message");
                 case AgentDescription described:
-                    follower.Describe(described.Description);
+                    watcher.OnDescription(described.Description);
                     break;
                 case AgentHeartbeat when session.Networks.IsBehind(context.Table):
                     // No change affected this node, but its last view keeps old routes in memory until it is refreshed.
-                    session.Nudge();
+                    session.Wake();
                     break;
                 case NetworkReceipt receipt:
                     session.Networks.Acknowledge(receipt.Number);
-                    context.Held.Acknowledge(session.Node, session.Networks.InForce);
+                    context.Held.Acknowledge(session.Node, session.Networks.AppliedVersion);
                     break;
                 case UsageReport usage:
                     context.Usage.Add(session.Node, usage);
@@ -72,14 +72,14 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                 case ActivationRequest request:
                     foreach (var service in request.Services)
                         if (service.Value is not null && context.State.Service(service) is not null)
-                            context.Outside.Activate(service);
+                            context.Dispatch.Activate(service);
                     break;
                 case AgentStatusReport report:
                     await AddAsync(report, ct);
                     break;
             }
         }
-        HangUp();
+        RecordClose();
     }
 
     /// <summary>Keeps the node's heartbeat fresh while the report waits for Raft.</summary>
@@ -88,22 +88,22 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         var adding = context.Intake.AddAsync(session, report, ct).AsTask();
         while (!adding.IsCompleted)
         {
-            await Task.WhenAny(adding, Task.Delay(TouchInterval, context.Outside.Time, ct));
+            await Task.WhenAny(adding, Task.Delay(TouchInterval, context.Dispatch.Time, ct));
             context.Sessions.Touch(session.Node);
         }
         await adding;
     }
 
     /// <summary>Records that the agent closed the session, unless this side closed it first.</summary>
-    private void HangUp()
+    private void RecordClose()
     {
         if (!session.Closed.IsCompleted)
-            context.Sessions.HangUp(session);
+            context.Sessions.RecordClose(session);
     }
 
     private async Task SendAsync(Stream output, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Outside.Time);
+        using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Dispatch.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         await foreach (var message in session.Outbound.Reader.ReadAllAsync(ct))
         {
@@ -133,22 +133,22 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         }
         catch (OperationCanceledException)
         {
-            HangUp();
+            RecordClose();
             return "the connection was closed";
         }
         catch (IOException e)
         {
-            HangUp();
-            return Failed($"the connection was lost: {e.Message}");
+            RecordClose();
+            return CloseWith($"the connection was lost: {e.Message}");
         }
         catch (Exception e)
         {
-            LogBroken(logger, e, session.Node, e.Message);
-            return Failed(e.Message);
+            LogFailed(logger, e, session.Node, e.Message);
+            return CloseWith(e.Message);
         }
     }
 
-    private string Failed(string why)
+    private string CloseWith(string why)
     {
         session.Close(why);
         return why;
@@ -158,5 +158,5 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     private static partial void LogEnded(ILogger logger, NodeId node, string why);
 
     [LoggerMessage(LogLevel.Warning, "The session of node {Node} was closed: {Why}")]
-    private static partial void LogBroken(ILogger logger, Exception e, NodeId node, string why);
+    private static partial void LogFailed(ILogger logger, Exception e, NodeId node, string why);
 }

@@ -5,14 +5,14 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>The session of each connected node, and each node's last heartbeat.</summary>
 internal sealed class SessionTable(TimeProvider time)
 {
-    private const int NudgeBatchSize = 32;
+    private const int WakeBatchSize = 32;
 
     private readonly ConcurrentDictionary<string, NodeSession> _sessions = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, LastBeat> _lastSeen = new(StringComparer.Ordinal);
-    private readonly SteadyClock _clock = new(time);
+    private readonly ConcurrentDictionary<string, LastHeartbeat> _lastSeen = new(StringComparer.Ordinal);
+    private readonly MonotonicClock _clock = new(time);
     private long _stalledTicks;
     private volatile string? _stopped;
-    private TaskCompletionSource _begun = NewSignal();
+    private TaskCompletionSource _started = NewSignal();
 
     /// <summary>
     /// The clock of <see cref="LastSeen"/>. It ignores changes to the host's clock, and pauses while this manager is
@@ -20,7 +20,7 @@ internal sealed class SessionTable(TimeProvider time)
     /// </summary>
     public DateTimeOffset Now => _clock.Now - TimeSpan.FromTicks(Interlocked.Read(ref _stalledTicks));
 
-    public IReadOnlyDictionary<string, LastBeat> LastSeen => _lastSeen;
+    public IReadOnlyDictionary<string, LastHeartbeat> LastSeen => _lastSeen;
 
     /// <summary>Nodes that have a session.</summary>
     public IEnumerable<NodeId> Nodes => _sessions.Values.Select(session => session.Node);
@@ -28,18 +28,18 @@ internal sealed class SessionTable(TimeProvider time)
     public NodeSession? Find(NodeId node) => _sessions.GetValueOrDefault(node.Value);
 
     /// <returns>the node's session, once it accepts requests; null on timeout</returns>
-    public async Task<NodeSession?> FindAsync(NodeId node, TimeSpan patience, CancellationToken ct)
+    public async Task<NodeSession?> FindAsync(NodeId node, TimeSpan timeout, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(patience, time);
+        using var limit = new CancellationTokenSource(timeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         while (true)
         {
-            var begun = Volatile.Read(ref _begun).Task; // read first, so that no new session is missed
-            if (Find(node) is { HasBegun: true } session)
+            var started = Volatile.Read(ref _started).Task; // read first, so that no new session is missed
+            if (Find(node) is { IsStarted: true } session)
                 return session;
             if (limit.IsCancellationRequested)
                 return null;
-            await begun.WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await started.WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             ct.ThrowIfCancellationRequested();
         }
     }
@@ -54,26 +54,26 @@ internal sealed class SessionTable(TimeProvider time)
             return session;
         });
         Touch(node);
-        if (_stopped is { } why)
-            Remove(session, why);
+        if (_stopped is { } reason)
+            Remove(session, reason);
         return session;
     }
 
     /// <summary>Marks the session as accepting requests, after its initial messages are queued.</summary>
-    public void Begin(NodeSession session)
+    public void MarkStarted(NodeSession session)
     {
-        session.HasBegun = true;
-        Interlocked.Exchange(ref _begun, NewSignal()).TrySetResult();
+        session.IsStarted = true;
+        Interlocked.Exchange(ref _started, NewSignal()).TrySetResult();
     }
 
     /// <summary>Closes the session and removes it, unless a newer one has replaced it.</summary>
-    public void Remove(NodeSession session, string why)
+    public void Remove(NodeSession session, string reason)
     {
-        session.Close(why);
+        session.Close(reason);
         _sessions.TryRemove(KeyValuePair.Create(session.Node.Value, session));
     }
 
-    public void Touch(NodeId node) => _lastSeen[node.Value] = new LastBeat(Now);
+    public void Touch(NodeId node) => _lastSeen[node.Value] = new LastHeartbeat(Now);
 
     /// <summary>Excludes a stall of this manager from the nodes' heartbeat timeouts.</summary>
     public void DiscountStall(TimeSpan time)
@@ -87,37 +87,37 @@ internal sealed class SessionTable(TimeProvider time)
     }
 
     /// <summary>Records that the agent closed the session, or that its host did after the daemon exited.</summary>
-    public void HangUp(NodeSession session)
+    public void RecordClose(NodeSession session)
     {
         var key = session.Node.Value;
         if (Find(session.Node) == session && _lastSeen.TryGetValue(key, out var last))
-            _lastSeen.TryUpdate(key, last with { HasHungUp = true }, last);
+            _lastSeen.TryUpdate(key, last with { HasClosed = true }, last);
     }
 
     public void Forget(NodeId node) => _lastSeen.TryRemove(node.Value, out _);
 
-    public void Nudge(IEnumerable<NodeId> nodes)
+    public void Wake(IEnumerable<NodeId> nodes)
     {
         foreach (var node in nodes)
-            Find(node)?.Nudge();
+            Find(node)?.Wake();
     }
 
     /// <summary>Yields between batches: Raft work queued behind a thousand sessions could lose leadership.</summary>
-    public async Task NudgeInBatchesAsync(IEnumerable<NodeId> nodes)
+    public async Task WakeInBatchesAsync(IEnumerable<NodeId> nodes)
     {
-        foreach (var part in nodes.Chunk(NudgeBatchSize))
+        foreach (var part in nodes.Chunk(WakeBatchSize))
         {
-            Nudge(part);
+            Wake(part);
             await Task.Yield();
         }
     }
 
     /// <summary>Closes every session, including any that is opened later.</summary>
-    public void Stop(string why)
+    public void Stop(string reason)
     {
-        _stopped = why;
+        _stopped = reason;
         foreach (var session in _sessions.Values)
-            Remove(session, why);
+            Remove(session, reason);
     }
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -8,11 +8,11 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>The state that the sessions of all nodes share.</summary>
 internal sealed record SessionsContext(
-    DispatchingContext Outside, SessionTable Sessions, StatusIntake Intake, NodeWriter Nodes)
+    DispatchingContext Dispatch, SessionTable Sessions, StatusIntake Intake, NodeWriter Nodes)
 {
-    private volatile RouteTable _table = RouteTable.Of(Outside.Store.Current);
+    private volatile RouteTable _table = RouteTable.Of(Dispatch.Store.Current);
 
-    public StateSnapshot State => Outside.Store.Current;
+    public StateSnapshot State => Dispatch.Store.Current;
 
     /// <summary>The newest table that sessions may send. Its changes have already been processed.</summary>
     public RouteTable Table
@@ -21,32 +21,32 @@ internal sealed record SessionsContext(
         set => _table = value;
     }
 
-    public HeldStops Held { get; } = new(Sessions, Outside.Time);
+    public HeldStops Held { get; } = new(Sessions, Dispatch.Time);
 
-    public UsageIntake Usage { get; } = new(Outside, Sessions);
+    public UsageIntake Usage { get; } = new(Dispatch, Sessions);
 
-    public SecretFetcher Secrets { get; } = new(Outside);
+    public SecretFetcher Secrets { get; } = new(Dispatch);
 
     /// <summary>Confirms a missing node with a read barrier, because this manager may be behind.</summary>
     public async Task<bool> IsRemovedAsync(NodeId node, CancellationToken ct)
     {
         if (State.Node(node) is not null)
             return false;
-        await Outside.Proposer.ReadBarrierAsync(ct);
+        await Dispatch.Proposer.ReadBarrierAsync(ct);
         return State.Node(node) is null;
     }
 
     /// <summary>The node has missed enough heartbeats to be suspect, even if its session is open.</summary>
-    public bool IsSilent(NodeId node) => Sessions.LastSeen.TryGetValue(node.Value, out var last)
-        && last.At + State.SilenceLimits.Suspect <= Sessions.Now;
+    public bool IsOverdue(NodeId node) => Sessions.LastSeen.TryGetValue(node.Value, out var last)
+        && last.At + State.HeartbeatTimeouts.Suspect <= Sessions.Now;
 
     public SessionSettings SettingsOf(NodeId node) => new()
     {
-        HeartbeatPeriod = State.SilenceLimits.Heartbeat,
-        Managers = Outside.ManagerAddresses(),
+        HeartbeatPeriod = State.HeartbeatTimeouts.Heartbeat,
+        Managers = Dispatch.ManagerAddresses(),
         Role = State.Node(node)?.Spec.Role,
-        Incarnation = Outside.Incarnation,
-        Term = Outside.Term,
+        Incarnation = Dispatch.Incarnation,
+        Term = Dispatch.Term,
         Trust = CaRotations.SettingsOf(State.Cluster, State.Node(node), State.Nodes.Count),
         UsagePeriod = Usage.Current.Period,
     };

@@ -32,8 +32,8 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
 
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(1));
 
-    private readonly Channel<Reported> _queue =
-        Channel.CreateBounded<Reported>(new BoundedChannelOptions(QueueLimit) { SingleReader = true });
+    private readonly Channel<QueuedReport> _queue =
+        Channel.CreateBounded<QueuedReport>(new BoundedChannelOptions(QueueLimit) { SingleReader = true });
 
     /// <summary>The running tasks that <see cref="LeaderTrials"/> still stores as starting.</summary>
     private readonly HashSet<TaskId> _onTrial = [];
@@ -42,7 +42,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
 
     /// <summary>Queues a report. It is acknowledged once it is durable.</summary>
     public ValueTask AddAsync(NodeSession session, AgentStatusReport report, CancellationToken ct) =>
-        _queue.Writer.WriteAsync(new Reported(session, report), ct);
+        _queue.Writer.WriteAsync(new QueuedReport(session, report), ct);
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -69,7 +69,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     }
 
     /// <summary>Acknowledges each session's last report, which covers its earlier ones.</summary>
-    private void SendReceipts(List<Reported> batch)
+    private void SendReceipts(List<QueuedReport> batch)
     {
         var acknowledged = batch.Where(item => !IsLeaseRenewal(item) || MayRenew(item.Session.Node));
         foreach (var last in acknowledged.GroupBy(item => item.Session).Select(group => group.Last()))
@@ -83,7 +83,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         while (_onTrial.Count > 0)
         {
             var state = context.Store.Current;
-            _onTrial.RemoveWhere(id => !LeaderTrials.Holds(state.Task(id)));
+            _onTrial.RemoveWhere(id => !LeaderTrials.IsOnTrial(state.Task(id)));
             await WriteAsync(_onTrial.Select(id => LeaderTrials.ReportOf(state.Task(id)!)).ToList(), ct);
             ct.ThrowIfCancellationRequested();
             if (await Task.WhenAny(arrival, Task.Delay(TrialPoll, context.Time, ct)) == arrival)
@@ -93,7 +93,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     }
 
     private void TrackTrials(IEnumerable<ServiceTask> tasks) =>
-        _onTrial.UnionWith(tasks.Where(LeaderTrials.Holds).Select(task => task.Id));
+        _onTrial.UnionWith(tasks.Where(LeaderTrials.IsOnTrial).Select(task => task.Id));
 
     private void ReportWaiting(int reports)
     {
@@ -105,7 +105,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         TimeSpan.FromTicks(Math.Clamp((IntervalPerNode * nodes).Ticks, MinInterval.Ticks, MaxInterval.Ticks));
 
     /// <summary>An empty report is a lease renewal: exclusive tasks keep running only if it is acknowledged.</summary>
-    private static bool IsLeaseRenewal(Reported item) => item.Report.Updates.IsEmpty;
+    private static bool IsLeaseRenewal(QueuedReport item) => item.Report.Updates.IsEmpty;
 
     /// <summary>No lease for a node that is marked down, because its exclusive tasks may be replaced.</summary>
     private bool MayRenew(NodeId node) => context.Store.Current.Node(node) is { IsDown: false };
@@ -126,14 +126,14 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             }
             catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
             {
-                await Task.Delay(Retry.Delay(failures, chance: 0), context.Time, ct);
+                await Task.Delay(Retry.Delay(failures, random: 0), context.Time, ct);
             }
         }
     }
 
-    private List<Reported> TakeBatch()
+    private List<QueuedReport> TakeBatch()
     {
-        var batch = new List<Reported>();
+        var batch = new List<QueuedReport>();
         var updates = 0;
         while (updates < BatchLimit && _queue.Reader.TryRead(out var item))
         {
@@ -143,7 +143,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         return batch;
     }
 
-    private async Task WriteAsync(List<Reported> batch, CancellationToken ct)
+    private async Task WriteAsync(List<QueuedReport> batch, CancellationToken ct)
     {
         var reports = from item in batch
                       from update in item.Report.Updates
@@ -179,7 +179,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
                     limit = part.Length / 2;
                     break;
                 case not null:
-                    await Task.Delay(Retry.Delay(++failures, chance: 0), context.Time, ct);
+                    await Task.Delay(Retry.Delay(++failures, random: 0), context.Time, ct);
                     break;
             }
         }
@@ -201,7 +201,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         }
     }
 
-    private readonly record struct Reported(NodeSession Session, AgentStatusReport Report);
+    private readonly record struct QueuedReport(NodeSession Session, AgentStatusReport Report);
 
     [LoggerMessage(LogLevel.Warning, "The status of {Tasks} tasks could not be written, retrying: {Why}")]
     private static partial void LogRetry(ILogger logger, int tasks, string why);
@@ -230,10 +230,10 @@ internal static class StatusDecision
             var task = id.Value is null ? null : changed.GetValueOrDefault(id.Value) ?? state.Task(id);
             if (task is null || task.NodeId != report.Node)
                 continue;
-            var status = LeaderTrials.Apply(state, task, Limited(report.Update.Status, state.Level), now);
+            var status = LeaderTrials.Apply(state, task, Bounded(report.Update.Status, state.Level), now);
             // An end that is reported late must still count as a failure of the update.
             if (task.Status.IsOnTrial && status.State.IsTerminal())
-                status = status with { StoredTrial = TrialHolder.Standby };
+                status = status with { StoredTrial = TrialKind.Standby };
             if (Supersedes(task.Status, status))
                 changed[task.Key] = task with
                 {
@@ -265,9 +265,9 @@ internal static class StatusDecision
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
     /// <summary>Truncates long values, and clears the fields that the cluster's format level cannot store.</summary>
-    private static TaskStatus Limited(TaskStatus status, int level) => status with
+    private static TaskStatus Bounded(TaskStatus status, int level) => status with
     {
-        Notice = level < Formats.Images ? "" : Limited(status.Notice),
+        Notice = level < Formats.Images ? "" : Bounded(status.Notice),
         Suspension = level < Formats.DataSafety || status.Suspension is not { } suspension
             ? null
             : suspension with { WasKilled = suspension.WasKilled && level >= Formats.Version05 },
@@ -276,10 +276,10 @@ internal static class StatusDecision
         Restarts = level < Formats.DataSafety ? 0 : status.Restarts,
         ImageVolumes = level < Formats.DataSafety || status.ImageVolumes.IsEmpty
             ? []
-            : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Limited)],
-        Message = Limited(status.Message),
-        Error = Limited(status.Error),
-        StoredDetails = level < Formats.Version05 ? null : Limited(status.StoredDetails),
+            : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Bounded)],
+        Message = Bounded(status.Message),
+        Error = Bounded(status.Error),
+        StoredDetails = level < Formats.Version05 ? null : Bounded(status.StoredDetails),
         StoredTrial = level < Formats.Version05 || !Enum.IsDefined(status.StoredTrial) ? default : status.StoredTrial,
         OutOfMemoryAt = level < Formats.Version05 ? null : status.OutOfMemoryAt,
         AwaitsLongRequest = level >= Formats.Version05 && status.AwaitsLongRequest,
@@ -288,7 +288,7 @@ internal static class StatusDecision
         Containers = level < Formats.Pods || status.Containers.IsEmpty ? [] :
         [
             .. status.Containers.Where(entry => Enum.IsDefined(entry.State)).Take(TaskContainers.MaxPodContainers)
-                .Select(entry => entry with { Name = Limited(entry.Name), ContainerId = Limited(entry.ContainerId) }),
+                .Select(entry => entry with { Name = Bounded(entry.Name), ContainerId = Bounded(entry.ContainerId) }),
         ],
         Detected = level < Formats.Gateway || status.Detected is not { } detected ? null : new DetectedPorts
         {
@@ -297,16 +297,16 @@ internal static class StatusDecision
         },
     };
 
-    private static TaskError? Limited(TaskError? details) => details is null ? null : details with
+    private static TaskError? Bounded(TaskError? details) => details is null ? null : details with
     {
         Kind = Enum.IsDefined(details.Kind) ? details.Kind : TaskErrorKind.Other,
-        Container = Limited(details.Container),
-        HostPath = Limited(details.HostPath),
+        Container = Bounded(details.Container),
+        HostPath = Bounded(details.HostPath),
     };
 
     private static bool IsPort(int number) => number is > 0 and <= ushort.MaxValue;
 
-    private static string Limited(string text)
+    private static string Bounded(string text)
     {
         if (text.Length <= MaxTextLength)
             return text;

@@ -25,7 +25,7 @@ internal static class StreamEndpoint
         if (broker?.Expects(id, node) != true
             || http.Features.Get<IHttpExtendedConnectFeature>() is not { IsExtendedConnect: true } connect)
             throw new RefusedException(StatusCodes.Status404NotFound, "this manager does not expect that stream");
-        LongBody.Allow(http);
+        StreamingBody.Allow(http);
         await using var stream = new NodeStream(await connect.AcceptAsync(), http.RequestAborted);
         var stopping = http.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         // Kestrel reuses a request's streams, so the request lasts until the stream's user is done, even after a reset.

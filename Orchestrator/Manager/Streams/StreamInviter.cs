@@ -7,11 +7,11 @@ using Orchestrator.Manager.Sessions;
 namespace Orchestrator.Manager.Streams;
 
 /// <summary>Sends invitations (requests that an agent open a stream to this manager) through the leader.</summary>
-/// <param name="leading">null unless this manager is the leader</param>
+/// <param name="currentDispatcher">null unless this manager is the leader</param>
 /// <param name="leaderAddress"><c>ip:port</c> of another manager that is the leader; empty when none is known</param>
 /// <param name="addressFor"><c>ip:port</c> at which a node reaches this manager</param>
 internal sealed class StreamInviter(
-    LiveIdentity identity, TimeProvider time, Func<Dispatcher?> leading, Func<string> leaderAddress,
+    LiveIdentity identity, TimeProvider time, Func<Dispatcher?> currentDispatcher, Func<string> leaderAddress,
     Func<NodeId, string> addressFor) : IDisposable
 {
     /// <summary>Short enough to try a silently failed leader's successor before the stream times out.</summary>
@@ -27,7 +27,7 @@ internal sealed class StreamInviter(
     public async Task<InviteOutcome> InviteAsync(NodeId node, string streamId, CancellationToken ct)
     {
         var invitation = new StreamInvitation { StreamId = streamId };
-        if (leading() is { } dispatcher)
+        if (currentDispatcher() is { } dispatcher)
             return dispatcher.Invite(node, invitation);
         if (leaderAddress() is not { Length: > 0 } leader)
             return InviteOutcome.NoLeader;

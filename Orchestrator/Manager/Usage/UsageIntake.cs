@@ -55,7 +55,7 @@ internal sealed class UsageIntake
                     _aggregator.Add(received);
             _current = _aggregator.Snapshot(_context.Store.Current, _context.Now, Elapsed);
             if (_current.Period != period)
-                await _sessions.NudgeInBatchesAsync(_sessions.Nodes);
+                await _sessions.WakeInBatchesAsync(_sessions.Nodes);
         }
     }
 }

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Clustering;
 /// <summary>
 /// Renews the node's certificate long before it expires, and as soon as the leader assigns another role or CA.
 /// </summary>
-internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, TrustKeeper trust)
+internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, TrustReconciler trust)
 {
     /// <summary>A timer cannot exceed a few weeks, and the wall clock may be changed.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
@@ -25,7 +25,7 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
     private readonly Signal _settings = new(agent.Clock);
 
     /// <summary>Call it when the session settings have changed.</summary>
-    public void Look() => _settings.Set();
+    public void Wake() => _settings.Set();
 
     public async Task RunAsync(CancellationToken ct)
     {

@@ -14,12 +14,12 @@ namespace Orchestrator.NodeAgent.Clustering;
 public sealed class JoinClient(TimeProvider clock)
 {
     /// <summary>The total timeout of a request, including redirects to the leader.</summary>
-    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     private const int MaxResponseBytes = 64 * 1024;
 
     /// <summary>Allows for a concurrent leader change, but ends a redirect loop between managers.</summary>
-    private const int MaxHints = 2;
+    private const int MaxRedirects = 2;
 
     /// <summary>Compares the manager's CA with the token's digest before any of the token's secret is sent.</summary>
     /// <param name="manager"><c>ip:port</c></param>
@@ -38,8 +38,8 @@ public sealed class JoinClient(TimeProvider clock)
                 Former = host.Former is { } former ? Rejoining.Prove(former, key.RequestPem, host.IsMember) : null,
             };
             using var client = Client(address, ClusterConnector.ForJoining(ca, clock));
-            var answer = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), timed);
-            return key.Complete(Read(answer).Certificate, ca.ExportCertificatePem());
+            var reply = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), timed);
+            return key.Complete(Read(reply).Certificate, ca.ExportCertificatePem());
         }, ct);
 
     /// <summary>Requests the next certificate, for a new key. The current one is valid until it expires.</summary>
@@ -49,8 +49,8 @@ public sealed class JoinClient(TimeProvider clock)
             using var key = new KeyAndRequest();
             var request = new RenewRequest { CertificateRequest = key.RequestPem };
             using var client = Client(address, ClusterConnector.ForNode(identity, clock));
-            var answer = await PostAsync(client, ClusterPaths.Renew, RecordSerializer.Serialize(request), timed);
-            return key.Complete(Read(answer).Certificate, string.Join('\n', identity.Current.RootPems));
+            var reply = await PostAsync(client, ClusterPaths.Renew, RecordSerializer.Serialize(request), timed);
+            return key.Complete(Read(reply).Certificate, string.Join('\n', identity.Current.RootPems));
         }, ct);
 
     /// <summary>Requests what the node missed of CA rotations. The caller must verify the response.</summary>
@@ -76,7 +76,7 @@ public sealed class JoinClient(TimeProvider clock)
         string manager, LiveIdentity identity, AttachRequest request, CancellationToken ct) =>
         CallAsync(
             ClusterPaths.Attach, manager, identity, RecordSerializer.Serialize(request),
-            static answer => RecordSerializer.Deserialize<AssignedNetwork>(answer), ct);
+            static reply => RecordSerializer.Deserialize<AssignedNetwork>(reply), ct);
 
     /// <summary>Releases a standalone container's address.</summary>
     public Task<byte[]> DetachAsync(
@@ -95,7 +95,7 @@ public sealed class JoinClient(TimeProvider clock)
 
     private Task<byte[]> CallAsync(
         string path, string manager, LiveIdentity identity, byte[] body, CancellationToken ct) =>
-        CallAsync(path, manager, identity, body, static answer => answer, ct);
+        CallAsync(path, manager, identity, body, static reply => reply, ct);
 
     private Task<T> CallAsync<T>(
         string path, string manager, LiveIdentity identity, byte[] body, Func<byte[], T> read, CancellationToken ct) =>
@@ -105,7 +105,7 @@ public sealed class JoinClient(TimeProvider clock)
             return read(await PostAsync(client, path, body, timed));
         }, ct);
 
-    private static JoinResponse Read(byte[] answer) => RecordSerializer.Deserialize<JoinResponse>(answer);
+    private static JoinResponse Read(byte[] reply) => RecordSerializer.Deserialize<JoinResponse>(reply);
 
     private static HttpClient Client(string manager, ClusterConnector connector) => new(connector.CreateHandler())
     {
@@ -133,10 +133,10 @@ public sealed class JoinClient(TimeProvider clock)
     private async Task<T> TimedAsync<T>(
         string manager, Func<string, CancellationToken, Task<T>> call, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(Limit, clock);
+        using var timer = new CancellationTokenSource(RequestTimeout, clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var address = manager;
-        for (var hints = 0; ; hints++)
+        for (var redirects = 0; ; redirects++)
         {
             try
             {
@@ -144,7 +144,7 @@ public sealed class JoinClient(TimeProvider clock)
             }
             catch (Exception e) when (!ct.IsCancellationRequested && JoinProblems.Of(address, e) is { } problem)
             {
-                if (problem.Leader.Length == 0 || hints == MaxHints)
+                if (problem.Leader.Length == 0 || redirects == MaxRedirects)
                     throw problem;
                 address = problem.Leader;
             }

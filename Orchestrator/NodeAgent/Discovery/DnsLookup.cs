@@ -9,7 +9,7 @@ internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider 
 {
     private static readonly TimeSpan ServerTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly Chance _random = new();
+    private readonly Randomness _random = new();
 
     /// <exception cref="DiscoveryException">no server gave a valid response</exception>
     public async Task<ImmutableArray<DnsTarget>> QueryAsync(string name, DnsRecordType type, CancellationToken ct)

@@ -58,7 +58,7 @@ internal sealed class ManagerProbe(TimeProvider time)
         },
         error.Message);
 
-    private async Task<T> WithTimeoutAsync<T>(string late, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    private async Task<T> WithTimeoutAsync<T>(string timeoutMessage, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(ProbeTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
@@ -68,12 +68,12 @@ internal sealed class ManagerProbe(TimeProvider time)
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
-            throw new PeerException(PeerProblem.Unreachable, late, e);
+            throw new PeerException(PeerProblem.Unreachable, timeoutMessage, e);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException
             or UriFormatException)
         {
-            throw PeerException.In(e) ?? new PeerException(PeerProblem.NotAManager, e.Message, e);
+            throw PeerException.FindIn(e) ?? new PeerException(PeerProblem.NotAManager, e.Message, e);
         }
     }
 }

@@ -8,7 +8,7 @@ internal sealed class ManagerSearch(IDiscoverySource source, string url, TimePro
     private const int Concurrency = 128;
     private const int MaxAddressesPerName = 16;
 
-    private readonly Chance _random = new();
+    private readonly Randomness _random = new();
 
     /// <summary>Runs one round. The first success cancels the other attempts.</summary>
     /// <param name="attempt">receives <c>ip:port</c>, must have a timeout, and returns null on success</param>

@@ -17,7 +17,7 @@ internal sealed class PluginSource(DiscoverySettings settings, IPlugins plugins)
 
     public async Task<DiscoveredAddresses> ListAsync(CancellationToken ct)
     {
-        var response = Succeeded(await CallAsync("list", [], ct));
+        var response = EnsureSuccess(await CallAsync("list", [], ct));
         try
         {
             using var document = JsonDocument.Parse(response.Body);
@@ -35,13 +35,13 @@ internal sealed class PluginSource(DiscoverySettings settings, IPlugins plugins)
         var body = BodyOf(entry);
         body["ttlSeconds"] = (long)settings.Ttl.TotalSeconds;
         var response = await CallAsync("register", body, ct);
-        return response.Status != 404 && Succeeded(response).IsSuccess;
+        return response.Status != 404 && EnsureSuccess(response).IsSuccess;
     }
 
     public async Task DeregisterAsync(ManagerRegistration entry, CancellationToken ct)
     {
         if (await CallAsync("deregister", BodyOf(entry), ct) is { Status: not 404 } response)
-            Succeeded(response);
+            EnsureSuccess(response);
     }
 
     public ValueTask DisposeAsync()
@@ -77,7 +77,7 @@ internal sealed class PluginSource(DiscoverySettings settings, IPlugins plugins)
                 : _plugin ??= plugins.StartLocal(settings.Scheme, ExtensionPoints.Discovery, settings.Options);
     }
 
-    private PluginResponse Succeeded(PluginResponse response) =>
+    private PluginResponse EnsureSuccess(PluginResponse response) =>
         response.IsSuccess ? response : throw new DiscoveryException($"plugin {settings.Scheme}: {response.Error}");
 
     private static JsonObject BodyOf(ManagerRegistration entry) =>

@@ -6,14 +6,14 @@ namespace Orchestrator.NodeAgent.Discovery;
 /// Keeps this host registered while it is a manager. A daemon that stops leaves its entry to expire, so a quick
 /// restart causes no gap.
 /// </summary>
-/// <param name="wanted">returns null while this host is not a manager</param>
+/// <param name="desired">returns null while this host is not a manager</param>
 internal sealed partial class RegistrationLoop(
-    IManagerRegistry registry, Func<ManagerRegistration?> wanted, TimeSpan ttl, TimeProvider time, ILogger logger)
+    IManagerRegistry registry, Func<ManagerRegistration?> desired, TimeSpan ttl, TimeProvider time, ILogger logger)
 {
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     private readonly Backoff _retry = new(TimeSpan.FromSeconds(1), ttl / 3);
-    private readonly Chance _jitter = new();
+    private readonly Randomness _jitter = new();
     private volatile string _problem = "";
 
     /// <summary>Why the last registration failed; empty if it did not.</summary>
@@ -23,7 +23,7 @@ internal sealed partial class RegistrationLoop(
     {
         while (true)
         {
-            if (wanted() is { } entry)
+            if (desired() is { } entry)
             {
                 await RenewAsync(entry, ct);
                 await DeregisterAsync(entry, ct);
@@ -36,7 +36,7 @@ internal sealed partial class RegistrationLoop(
     private async Task RenewAsync(ManagerRegistration entry, CancellationToken ct)
     {
         var (failures, isRegistered) = (0, false);
-        while (wanted() == entry)
+        while (desired() == entry)
         {
             var start = time.GetTimestamp();
             try
@@ -55,7 +55,7 @@ internal sealed partial class RegistrationLoop(
                 start = time.GetTimestamp();
             }
             var delay = failures == 0 ? ttl / 3 : _retry.Delay(failures, _jitter.Next());
-            while (time.GetElapsedTime(start) < delay && wanted() == entry)
+            while (time.GetElapsedTime(start) < delay && desired() == entry)
                 await Task.Delay(Period, time, ct);
         }
     }

@@ -10,9 +10,9 @@ internal sealed partial class SearchRetry(
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     /// <summary>An unchanged problem is logged again after this time.</summary>
-    private static readonly TimeSpan Reminder = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan RelogInterval = TimeSpan.FromMinutes(10);
 
-    private readonly Chance _jitter = new();
+    private readonly Randomness _jitter = new();
     private volatile string _problem = "";
 
     /// <summary>Why the last round failed; empty if it did not, or while no search runs.</summary>
@@ -26,7 +26,7 @@ internal sealed partial class SearchRetry(
         {
             var stamps = Stamps();
             var problem = await TryAsync(round, ct) ?? "";
-            if (problem.Length > 0 && isNeeded() && (problem != _problem || time.GetElapsedTime(logged) >= Reminder))
+            if (problem.Length > 0 && isNeeded() && (problem != _problem || time.GetElapsedTime(logged) >= RelogInterval))
             {
                 LogFailed(action, problem);
                 logged = time.GetTimestamp();

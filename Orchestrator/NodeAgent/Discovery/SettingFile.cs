@@ -24,7 +24,7 @@ internal static class SettingFile
                 if (content.Length > MaxBytes)
                     throw new DiscoveryException($"{purpose} {path} is larger than 1 MiB");
             }
-            return SavedText.Decode(content.ToArray());
+            return TextFile.Decode(content.ToArray());
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

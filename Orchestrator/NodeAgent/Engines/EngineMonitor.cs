@@ -35,7 +35,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     public NodeDescription Current => Volatile.Read(ref _current);
 
     /// <summary>A call to the runtime timed out, or the description is outdated: refresh it now.</summary>
-    public void Suspect()
+    public void RequestRefresh()
     {
         if (Current.RuntimeError.Length == 0)
             _refresh.Set();
@@ -53,7 +53,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     }
 
     /// <summary>From now on, managers of any version assign no tasks to the node.</summary>
-    public void NoteHostShutdown()
+    public void OnHostShutdown()
     {
         _isHostStopping = true;
         TryReplace();
@@ -63,23 +63,23 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     public void ReportRemovals(VolumeRemovalResult[] results)
     {
         _removals = results;
-        Suspect();
+        RequestRefresh();
     }
 
     /// <summary>Queries the runtime once, and stores the result or the error in <see cref="Current"/>.</summary>
-    public async Task AskAsync(TimeSpan limit, CancellationToken ct)
+    public async Task RefreshAsync(TimeSpan timeout, CancellationToken ct)
     {
         var before = Current;
-        var after = await DescribeAsync(before, limit, ct);
+        var after = await DescribeAsync(before, timeout, ct);
         MeasureDisks();
         var isFirst = !_hasQueried;
         _hasQueried = true;
         if (!TryReplace(after))
             return;
         if (after.RuntimeError.Length > 0)
-            LogLost(after.RuntimeError);
+            LogUnavailable(after.RuntimeError);
         else if (before.RuntimeError.Length > 0)
-            LogAnswers(after.EngineVersion);
+            LogAvailable(after.EngineVersion);
         if (!isFirst && after.RuntimeError.Length == 0 && before.RuntimeError.Length > 0)
             events.Recovered();
     }
@@ -106,7 +106,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         while (true)
         {
             await _refresh.WaitAsync(PollInterval(), ct);
-            await AskAsync(DescribeTimeout, ct);
+            await RefreshAsync(DescribeTimeout, ct);
         }
     }
 
@@ -128,12 +128,12 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             LogDiskRecovered();
     }
 
-    private async Task<NodeDescription> DescribeAsync(NodeDescription before, TimeSpan limit, CancellationToken ct)
+    private async Task<NodeDescription> DescribeAsync(NodeDescription before, TimeSpan timeout, CancellationToken ct)
     {
         try
         {
             var removals = _removals;
-            var reported = await Timed.RunAsync(agent.Runtime.DescribeAsync, limit, agent.Clock, ct);
+            var reported = await Timed.RunAsync(agent.Runtime.DescribeAsync, timeout, agent.Clock, ct);
             _unavailableSince = null;
             if (removals.Length > 0)
                 reported = reported with { Volumes = (reported.Volumes ?? new()) with { Removals = [.. removals] } };
@@ -162,11 +162,11 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             | AgentAbilities.CaRotation | AgentAbilities.UsageReports | AgentAbilities.SecretDrivers
             | AgentAbilities.DataSafety | AgentAbilities.SafeRestores | AgentAbilities.OneOffs
             | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
-            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
+            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegePolicy.Allowed(agent),
     };
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime currently cannot start tasks: {Error}")]
-    private partial void LogLost(string error);
+    private partial void LogUnavailable(string error);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "the disk is full, so this node takes no new tasks: {Reason}")]
     private partial void LogDiskFull(string reason);
@@ -175,7 +175,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private partial void LogDiskRecovered();
 
     [LoggerMessage(Level = LogLevel.Information, Message = "the runtime is available, version {Version}")]
-    private partial void LogAnswers(string version);
+    private partial void LogAvailable(string version);
 }
 
 internal sealed record EngineEvents

@@ -16,20 +16,20 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
 
     /// <param name="isDead">the task's main container has no process</param>
-    /// <param name="membersLive">an init container or sidecar still has a process</param>
+    /// <param name="hasLiveSidecar">an init container or sidecar still has a process</param>
     /// <returns>null when the status stays as it is</returns>
-    public TaskStatus? StatusOf(TaskRecord task, bool isDead, DateTimeOffset now, bool membersLive = false)
+    public TaskStatus? StatusOf(TaskRecord task, bool isDead, DateTimeOffset now, bool hasLiveSidecar = false)
     {
         var status = task.Status;
         var mayHaveProcess = !isDead && (task.ContainerId.Length > 0 || status.State > TaskState.Ready);
         if (status.State.IsTerminal() || mayHaveProcess)
             return null;
         // An error takes the task out of the load balancer at once.
-        if (Duration < Grace || membersLive)
-            return status.Serves ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
+        if (Duration < Grace || hasLiveSidecar)
+            return status.IsServing ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
-        if (mayStillStart && MustRunAlone(task.Assignment))
+        if (mayStillStart && IsExclusive(task.Assignment))
             return null;
         return FinalStatusOf(task, hasRun, now);
     }
@@ -37,7 +37,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     private static TaskStatus FinalStatusOf(TaskRecord task, bool hasRun, DateTimeOffset now)
     {
         var status = task.Status;
-        var ended = TaskEnd.OnRequest(null, now) with
+        var ended = TaskEnd.OnShutdown(null, now) with
         {
             Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
             Containers =
@@ -77,6 +77,6 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
                 runner.Report(task, status);
     }
 
-    private static bool MustRunAlone(Assignment task) =>
+    private static bool IsExclusive(Assignment task) =>
         ServiceOptions.Exclusive.Read(task.ServiceLabels) || WritableMounts.NeedSingleWriter(task.Template, null);
 }

@@ -27,7 +27,7 @@ internal sealed class DemandWatch(ProxyControl control, TimeProvider time, Actio
 
     /// <summary>Connects to the proxies that have no connection yet. Not thread-safe.</summary>
     /// <param name="ct">ends the connections</param>
-    public async Task FollowAsync(ImmutableArray<int> proxies, CancellationToken ct)
+    public async Task ConnectAsync(ImmutableArray<int> proxies, CancellationToken ct)
     {
         foreach (var (pid, ended) in _watches.Where(watch => watch.Value.IsCompleted).ToArray())
         {
@@ -39,7 +39,7 @@ internal sealed class DemandWatch(ProxyControl control, TimeProvider time, Actio
     }
 
     /// <summary>Completes when all connections have ended.</summary>
-    public Task EndAsync() => Task.WhenAll(_watches.Values);
+    public Task WaitForEndAsync() => Task.WhenAll(_watches.Values);
 
     /// <returns>the services that were reported since the last call</returns>
     public ImmutableArray<ServiceId> Take()

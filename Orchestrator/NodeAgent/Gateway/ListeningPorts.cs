@@ -11,8 +11,8 @@ internal static class ListeningPorts
     /// <summary>TCP states, as <c>/proc/net/tcp</c> shows them.</summary>
     private const string Listening = "0A";
     private const string Established = "01";
-    private const string Opening = "03";
-    private const string ClosedByPeer = "08";
+    private const string SynReceived = "03";
+    private const string CloseWait = "08";
 
     /// <summary>Empty send and receive queues. For a listening socket, an empty accept queue.</summary>
     private const string Empty = "00000000:00000000";
@@ -26,17 +26,17 @@ internal static class ListeningPorts
     private static readonly ImmutableArray<string> Closing = ["04", "09", "0B"];
 
     /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
-    private static readonly ImmutableArray<string> Open = [Established, Opening, ClosedByPeer, .. Closing];
+    private static readonly ImmutableArray<string> Open = [Established, SynReceived, CloseWait, .. Closing];
 
     /// <summary>Suffixes of the loopback addresses 127.x.x.x and ::1, in the kernel's reversed byte order.</summary>
     private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
 
     /// <returns>false if the process has exited; true if this daemon lacks permission to check</returns>
-    public static bool Has(int pid, IEnumerable<uint> ports, bool oneIsEnough)
+    public static bool Has(int pid, IEnumerable<uint> ports, bool matchAny)
     {
         if (Find(pid) is not { } listening)
             return true;
-        return oneIsEnough ? ports.Any(listening.Contains) : ports.All(listening.Contains);
+        return matchAny ? ports.Any(listening.Contains) : ports.All(listening.Contains);
     }
 
     /// <returns>empty if the process has exited, or if this daemon lacks permission to check</returns>
@@ -51,7 +51,7 @@ internal static class ListeningPorts
     public static bool AreInUse(IReadOnlyCollection<string> table, bool onlyUnserved)
     {
         var connections = onlyUnserved ? PortsOf(table, IsUnserved) : PortsOf(table, (state, _) => IsOpen(state));
-        return connections.Any(In(table).ToHashSet().Contains);
+        return connections.Any(ListeningIn(table).ToHashSet().Contains);
     }
 
     /// <summary>
@@ -63,7 +63,7 @@ internal static class ListeningPorts
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static IEnumerable<string> ProxiedRequestsIn(IReadOnlyCollection<string> table)
     {
-        var listening = In(table).ToHashSet();
+        var listening = ListeningIn(table).ToHashSet();
         return table.Where(line => IsFromProxy(line) && PortsOf([line], IsRequest).Any(listening.Contains))
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[2]);
 
@@ -71,17 +71,17 @@ internal static class ListeningPorts
     }
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
-    public static IEnumerable<uint> In(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);
+    public static IEnumerable<uint> ListeningIn(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);
 
     /// <inheritdoc cref="TableOf"/>
     private static HashSet<uint>? Find(int pid)
     {
         if (TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners)
             return [.. listeners.Where(socket => !IsLoopback(socket.Address)).Select(socket => (uint)socket.Port)];
-        return TableOf(pid) is { } table ? [.. In(table)] : null;
+        return TableOf(pid) is { } table ? [.. ListeningIn(table)] : null;
     }
 
-    private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Plain(address));
+    private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Unmap(address));
 
     /// <summary>The peer is in 169.254.0.0/18, which the kernel writes with its bytes reversed.</summary>
     private static bool IsFromProxy(string line) =>
@@ -97,7 +97,7 @@ internal static class ListeningPorts
         if (Closing.Contains(state))
             return !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal);
         var hasQueuedData = queues != Empty && (state == Listening || IsOpen(state));
-        return state == Opening || hasQueuedData;
+        return state == SynReceived || hasQueuedData;
     }
 
     /// <param name="filter">filters by socket state and queue sizes</param>
@@ -109,7 +109,7 @@ internal static class ListeningPorts
             if (fields is not [_, var local, _, var state, var queues, ..])
                 continue;
             // A proxy that has closed its connection expects no response.
-            if (!filter(state, queues) || (state == ClosedByPeer && IsFromProxy(line)))
+            if (!filter(state, queues) || (state == CloseWait && IsFromProxy(line)))
                 continue;
             if (local.Split(':') is [var address, var port] && !Loopback.Any(address.EndsWith))
                 yield return uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture);

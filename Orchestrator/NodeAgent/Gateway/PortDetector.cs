@@ -33,8 +33,8 @@ internal static class PortDetector
     /// <summary>How long a task that is not a replacement waits for its port before it counts as running.</summary>
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
     public static bool IsActive(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
         && (task.Scan is null
@@ -75,15 +75,15 @@ internal static class PortDetector
     }
 
     /// <returns>null if no further scan is needed</returns>
-    public static Step? Next(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    public static Step? Next(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         if (!IsActive(task) || seen.Container.Pid == 0)
             return null;
         var pause = task.Scan switch
         {
             null => TimeSpan.FromTicks(
-                Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, ShortestPause.Ticks, LongestPause.Ticks)),
-            { ChangedAt: null } => LongestPause,
+                Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinPause.Ticks, MaxPause.Ticks)),
+            { ChangedAt: null } => MaxPause,
             _ => SettleTime,
         };
         return seen.ProbedAt is { } last && last <= now && now < last + pause
@@ -111,7 +111,7 @@ internal static class PortDetector
             scan = scan with { ChangedAt = null, WatchUntil = null };
         return new TaskAndContainer(
             scan == before ? view.Task : view.Task with { Scan = scan },
-            view.Seen is ContainerFinding.Seen seen ? seen with { ProbedAt = at } : view.Seen);
+            view.Seen is InspectResult.Seen seen ? seen with { ProbedAt = at } : view.Seen);
     }
 
     private static bool AwaitsPort(PortDetection mode, ImmutableArray<int> listening, TimeSpan age) => mode switch

@@ -39,7 +39,7 @@ internal static class ProxyConfigs
         config.Services.Any(service => !service.Http.Routes.IsEmpty) || MeshTargets(config.Services).Any();
 
     /// <summary>The mesh traffic that can be redirected to a proxy with this configuration.</summary>
-    internal static MeshDiversion DiversionOf(ProxyConfig config) =>
+    internal static MeshRedirect RedirectOf(ProxyConfig config) =>
         new([.. MeshTargets(config.Services)], HasSocketMatch: false)
         {
             Callers = [.. config.Callers.SelectMany(caller => caller.Addresses, (caller, at) => (caller.Service, at))],
@@ -47,7 +47,7 @@ internal static class ProxyConfigs
 
     /// <summary>Whether a starting task's first call would pass through the mesh, with a known caller.</summary>
     /// <param name="mesh">the redirection that the router's rules currently implement</param>
-    internal static bool IsMeshReady(NetworkIntent desired, MeshDiversion mesh, TaskId id)
+    internal static bool IsMeshReady(NetworkIntent desired, MeshRedirect mesh, TaskId id)
     {
         if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
             return true;
@@ -193,7 +193,7 @@ internal static class ProxyConfigs
             Addresses = [.. AddressesOf(task)],
         };
 
-    private static bool IsCaller(RoutedTask task, NetworkView view) => task.Node == view.Self && !task.IsGuest;
+    private static bool IsCaller(RoutedTask task, NetworkView view) => task.Node == view.Self && !task.IsStandalone;
 
     private static IEnumerable<string> AddressesOf(RoutedTask task) =>
         task.Addresses.SelectMany(address => NonEmpty(address.Address, address.Address6));

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <summary>The client of the control sockets of a node's proxies: the current one and those that drain.</summary>
 internal sealed class ProxyControl(string directory, TimeProvider time)
 {
-    internal static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     /// <returns>one report for each proxy that runs</returns>
     /// <exception cref="NetworkException">a proxy runs but does not respond</exception>
@@ -47,7 +47,7 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
 
     private async Task<ProxyReport?> SendAsync(string path, ProxyRequest request, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(Limit, time);
+        using var timeout = new CancellationTokenSource(RequestTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
@@ -63,7 +63,7 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw new NetworkException($"the proxy did not respond within {Limit.TotalSeconds:0} s");
+            throw new NetworkException($"the proxy did not respond within {RequestTimeout.TotalSeconds:0} s");
         }
     }
 }

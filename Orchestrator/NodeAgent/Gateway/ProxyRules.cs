@@ -12,9 +12,9 @@ internal readonly record struct MeshTarget(string Address, int Port);
 /// <summary>The mesh connections that the router may send to the proxy.</summary>
 /// <param name="Targets">the targets that are already in the proxy's configuration</param>
 /// <param name="HasSocketMatch">the kernel can skip the proxy while it does not listen</param>
-internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool HasSocketMatch)
+internal sealed record MeshRedirect(ImmutableHashSet<MeshTarget> Targets, bool HasSocketMatch)
 {
-    internal static MeshDiversion None { get; } = new([], HasSocketMatch: false);
+    internal static MeshRedirect None { get; } = new([], HasSocketMatch: false);
 
     /// <summary>The proxy does not start, so new tasks must not wait for it.</summary>
     internal bool HasFailed { get; init; }

@@ -16,26 +16,26 @@ internal static class TaskTrial
             || (known.State >= TaskState.Running && !known.IsOnTrial))
             return status;
         // The timestamp of a status on trial is the start of the trial. A failed probe starts it again.
-        var since = known.Trial == TrialHolder.Node || known is { IsOnTrial: true, Serves: true }
+        var since = known.Trial == TrialKind.Node || known is { IsOnTrial: true, IsServing: true }
             ? known.Timestamp
             : now;
         // If the clock was set back, the time that has passed is unknown.
         var isOver = now >= since + trial || now < since;
-        if (isOver && status.Serves)
+        if (isOver && status.IsServing)
             return status;
         if (known.IsOnTrial || (task.Assignment.HasStandby && isChecked))
-            return status with { Timestamp = since, StoredTrial = TrialHolder.Standby };
+            return status with { Timestamp = since, StoredTrial = TrialKind.Standby };
         return status with
         {
             State = TaskState.Starting, Timestamp = since,
-            Message = ReleasedTexts.NodeTrial, StoredTrial = TrialHolder.Node,
+            Message = ReleasedTexts.NodeTrial, StoredTrial = TrialKind.Node,
         };
     }
 
     /// <summary>Shortens a wait to the end of the trial.</summary>
     public static Step Limit(TaskRecord task, Step step, DateTimeOffset now)
     {
-        if (task.Status.Trial == TrialHolder.None || step is not Step.Wait wait)
+        if (task.Status.Trial == TrialKind.None || step is not Step.Wait wait)
             return step;
         var end = task.Status.Timestamp + task.Assignment.Trial;
         return end <= now || wait.Until < end ? step : new Step.Wait(end) { IsWatching = true };

@@ -13,7 +13,7 @@ internal sealed record DiskCondition(string Pressure = "", string Full = "", str
 internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>> directories)
 {
     /// <summary>A condition ends only this far above its threshold, so that it does not flap.</summary>
-    private const double Recovery = 1.1;
+    private const double RecoveryFactor = 1.1;
 
     private const long FullInodes = 10_000;
     private const long PressureFactor = 5;
@@ -29,9 +29,9 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
     public DiskCondition Measure()
     {
         var before = _current;
-        var own = directories().Select(directory => new MountedDisk(directory, directory)).ToList();
-        var full = FindShortage(own, options.MinFreeDisk, 1, before.Full.Length > 0);
-        var pressure = FindShortage(own, options.ImageGcFreeDisk, PressureFactor, before.Pressure.Length > 0);
+        var ownDisks = directories().Select(directory => new MountedDisk(directory, directory)).ToList();
+        var full = FindShortage(ownDisks, options.MinFreeDisk, 1, before.Full.Length > 0);
+        var pressure = FindShortage(ownDisks, options.ImageGcFreeDisk, PressureFactor, before.Pressure.Length > 0);
         var ofVolumes = pressure.Length > 0
             ? "" // most volumes are on these disks
             : FindShortage(Volumes(), options.ImageGcFreeDisk, PressureFactor, before.VolumePressure.Length > 0);
@@ -40,7 +40,7 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
     }
 
     /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>
-    public bool HasRoom(string directory, long bytes) =>
+    public bool HasSpace(string directory, long bytes) =>
         Read(directory) is not { } disk || disk.FreeBytes - bytes >= options.MinFreeDisk.BytesOf(disk.TotalBytes);
 
     private string FindShortage(
@@ -48,7 +48,7 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
     {
         if (threshold is not { Percent: > 0, Bytes: > 0 })
             return "";
-        var margin = wasShort ? Recovery : 1;
+        var margin = wasShort ? RecoveryFactor : 1;
         foreach (var (path, name) in disks)
         {
             if (Read(path) is not { } disk)

@@ -65,7 +65,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
                 var present = await images.CountPresentLayersAsync(name, request.Layers, ct);
                 return new ImageReply { PresentLayers = present };
             case ImageOperation.Import:
-                if (!await images.ImportAsync(request, stream, HasRoom, ct))
+                if (!await images.ImportAsync(request, stream, HasSpace, ct))
                     return new ImageReply { Error = "the engine needs all layers", NeedsAllLayers = true };
                 LogReceived(request.Image);
                 RetryWaitingTasks();
@@ -82,7 +82,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
                 return await PruneAsync(images, request, stream, ct);
         }
 
-        bool HasRoom(long bytes) => images.Directories.All(directory => storage.Disks.HasRoom(directory, bytes));
+        bool HasSpace(long bytes) => images.Directories.All(directory => storage.Disks.HasSpace(directory, bytes));
     }
 
     private async Task<ImageReply> PruneAsync(
@@ -134,7 +134,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
         // Filling this disk would stop the daemon. The engine's temporary copy may be on it too.
         void Reserve(long size)
         {
-            if (!storage.Disks.HasRoom(directory, 2 * size))
+            if (!storage.Disks.HasSpace(directory, 2 * size))
                 throw new IOException($"{directory} has too little free space to export the image");
         }
     }

@@ -46,7 +46,7 @@ internal sealed partial class ImageGuard(
     private async Task ProtectAsync(IImageStore store, EngineUse use, CancellationToken ct)
     {
         await store.ProtectAsync(use.Images.Select(used => used.Image), ct);
-        await store.ArchiveAsync(use.IdleImages, storage.Disks.HasRoom, ct);
+        await store.ArchiveAsync(use.IdleImages, storage.Disks.HasSpace, ct);
     }
 
     private async Task<bool> TryProtectAsync(IImageStore store, CancellationToken ct)

@@ -30,7 +30,7 @@ internal static class LogSender
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Channel<LogLine>[] logs = [.. request.Tasks.Select(_ => Channel.CreateBounded<LogLine>(MaxWaiting))];
         var reading = Task.WhenAll(request.Tasks.Zip(
-            logs, (task, log) => log.Writer.EndWithAsync(read(task, log.Writer, stop.Token))));
+            logs, (task, log) => log.Writer.CompleteAfterAsync(read(task, log.Writer, stop.Token))));
         var merge = Merge(request.Options.Follow, clock);
         try
         {

@@ -108,7 +108,7 @@ internal sealed class LogCall(
         {
             using var response = await connection.OpenAsync(
                 path,
-                (stream, unread) => writing = PushContent.EndFirstAsync(
+                (stream, unread) => writing = PushContent.WriteBodyAsync(
                     until => WriteAsync(stream, until), reading, unread, ended.Token),
                 EndAsync,
                 ct);
@@ -137,6 +137,6 @@ internal sealed class LogCall(
         if (reader is not null)
             await reader.ReadAsync(task, request.Options, lines, ct);
         else
-            await lines.WriteAsync(TaskLogReader.Explanation(task, "this node has too many open log streams", now), ct);
+            await lines.WriteAsync(TaskLogReader.Notice(task, "this node has too many open log streams", now), ct);
     }
 }

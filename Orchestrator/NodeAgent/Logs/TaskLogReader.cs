@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Logs;
 /// <summary>Reads one task's log. On failure, writes one line with the reason.</summary>
 internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
 {
-    private readonly MemberLogReader _members = new(agent, runners);
+    private readonly PodLogReader _containers = new(agent, runners);
 
     public Task ReadAsync(TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
@@ -28,7 +28,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Channel<LogLine>[] logs = [.. names.Select(_ => Channel.CreateBounded<LogLine>(LogSender.MaxWaiting))];
         var reading = Task.WhenAll(names.Zip(
-            logs, (name, log) => log.Writer.EndWithAsync(ReadOneAsync(task, name, options, log.Writer, stop.Token))));
+            logs, (name, log) => log.Writer.CompleteAfterAsync(ReadOneAsync(task, name, options, log.Writer, stop.Token))));
         try
         {
             var merge = LogSender.Merge(options.Follow, agent.Clock);
@@ -48,24 +48,24 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     {
         try
         {
-            if (options.Use)
+            if (options.SendsUsage)
             {
                 await WriteStatsAsync(task, output, ct);
                 return;
             }
             var isFound = name.Length > 0
-                ? await _members.ReadAsync(task, name, options, output, ct)
+                ? await _containers.ReadAsync(task, name, options, output, ct)
                 : await ReadMainAsync(task, options, output, ct);
-            if (!isFound && WhyMissing(task, name, options) is { } reason)
-                await output.WriteAsync(Explanation(task, reason, agent.Now), ct);
+            if (!isFound && MissingReason(task, name, options) is { } reason)
+                await output.WriteAsync(Notice(task, reason, agent.Now), ct);
         }
         catch (RuntimeException e)
         {
-            await output.WriteAsync(Explanation(task, e.Message, agent.Now), ct);
+            await output.WriteAsync(Notice(task, e.Message, agent.Now), ct);
         }
         catch (Exception e) when (e is IOException or HttpRequestException)
         {
-            await output.WriteAsync(Explanation(task, $"the log ended early: {e.Message}", agent.Now), ct);
+            await output.WriteAsync(Notice(task, $"the log ended early: {e.Message}", agent.Now), ct);
         }
     }
 
@@ -94,16 +94,16 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     {
         var isPod = IsPod(task);
         if (isPod && options.Follow)
-            await _members.WaitForMainAsync(task, ct);
+            await _containers.WaitForMainAsync(task, ct);
         if (await FindAsync(task, options.Follow, ct) is not { } container
             || (isPod && container.State == ContainerState.Created))
             return false;
-        await _members.ReadMainAsync(container, options, output, ct);
+        await _containers.ReadMainAsync(container, options, output, ct);
         return true;
     }
 
     /// <returns>null if the missing container is expected: a pod's containers start one after the other</returns>
-    private string? WhyMissing(TaskId task, string name, LogOptions options)
+    private string? MissingReason(TaskId task, string name, LogOptions options)
     {
         if (!IsPod(task))
             return "the task has no container on this node";
@@ -121,20 +121,20 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         if (runners.Find(task) is not { } runner)
             return null;
         if (waits)
-            await runner.Contained.WaitAsync(ct);
+            await runner.ContainerCreated.WaitAsync(ct);
         var view = runner.View;
         return view switch
         {
             // The cached view of a newly created container lacks some fields, such as the TTY flag.
-            { Seen: ContainerFinding.Seen { Container: { State: ContainerState.Created } created } } =>
+            { Seen: InspectResult.Seen { Container: { State: ContainerState.Created } created } } =>
                 await agent.Runtime.InspectAsync(created.ContainerId, ct),
-            { Seen: ContainerFinding.Seen seen } => seen.Container,
+            { Seen: InspectResult.Seen seen } => seen.Container,
             { Task.ContainerId.Length: > 0 } => await agent.Runtime.InspectAsync(view.Task.ContainerId, ct),
             _ => null,
         };
     }
 
-    public static LogLine Explanation(TaskId task, string reason, DateTimeOffset now) => new()
+    public static LogLine Notice(TaskId task, string reason, DateTimeOffset now) => new()
     {
         TaskId = task,
         Stream = LogStream.System,

@@ -12,7 +12,7 @@ namespace Orchestrator.NodeAgent.Networks;
 public sealed record Attachment
 {
     /// <summary>True for at most one of the task's networks.</summary>
-    public bool IsGate { get; init; }
+    public bool HasDefaultRoute { get; init; }
 
     public required IPAddress Address { get; init; }
 
@@ -35,7 +35,7 @@ public sealed record Attachment
     public IPNetwork? Subnet6 { get; init; }
 
     /// <summary>The task's addresses on its other networks.</summary>
-    public ImmutableArray<IPAddress> Others { get; init; } = [];
+    public ImmutableArray<IPAddress> OtherAddresses { get; init; } = [];
 
     /// <returns>null if a required field is missing or invalid</returns>
     public static Attachment? Parse(string text)
@@ -50,7 +50,7 @@ public sealed record Attachment
             return null;
         return new Attachment
         {
-            IsGate = parts.GetValueOrDefault("gate") == "1",
+            HasDefaultRoute = parts.GetValueOrDefault("gate") == "1",
             Address = address,
             Gateway = gateway,
             Network = network,
@@ -60,7 +60,7 @@ public sealed record Attachment
             Address6 = Ip("addr6"),
             Gateway6 = Ip("gw6"),
             Subnet6 = Net("subnet6"),
-            Others = [.. parts.GetValueOrDefault("also", "").Split('+').Select(Read).OfType<IPAddress>()],
+            OtherAddresses = [.. parts.GetValueOrDefault("also", "").Split('+').Select(Read).OfType<IPAddress>()],
         };
 
         IPAddress? Ip(string name) => Read(parts.GetValueOrDefault(name));
@@ -74,11 +74,11 @@ public sealed record Attachment
 
     public override string ToString()
     {
-        var text = $"gate@{(IsGate ? 1 : 0)} addr@{Address} gw@{Gateway} net@{Network} subnet@{Subnet} mtu@{Mtu}";
+        var text = $"gate@{(HasDefaultRoute ? 1 : 0)} addr@{Address} gw@{Gateway} net@{Network} subnet@{Subnet} mtu@{Mtu}";
         if (Address6 is not null)
             text += $" addr6@{Address6} gw6@{Gateway6} subnet6@{Subnet6}";
         if (!ExtraSubnets.IsEmpty)
             text += $" extra@{string.Join('+', ExtraSubnets)}";
-        return Others.IsEmpty ? text : $"{text} also@{string.Join('+', Others)}";
+        return OtherAddresses.IsEmpty ? text : $"{text} also@{string.Join('+', OtherAddresses)}";
     }
 }

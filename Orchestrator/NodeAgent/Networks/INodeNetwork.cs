@@ -10,19 +10,19 @@ public interface INodeNetwork
     NodeNetworking Description { get; }
 
     /// <summary>The number of the last <see cref="NetworkSet"/> that was applied, with all earlier ones.</summary>
-    ulong InForce { get; }
+    ulong Applied { get; }
 
-    /// <summary>Called when <see cref="Description"/> or <see cref="InForce"/> changes, or a task is needed.</summary>
+    /// <summary>Called when <see cref="Description"/> or <see cref="Applied"/> changes, or a task is needed.</summary>
     Action Changed { get; set; }
 
     /// <returns>the services for an <see cref="ActivationRequest"/> that proxies reported since the last call</returns>
     ImmutableArray<ServiceId> TakeDemand();
 
     /// <summary>Accepts an update from the managers without blocking. A complete set restarts the numbering.</summary>
-    void Take(NetworkSet set);
+    void Receive(NetworkSet set);
 
     /// <summary>A session has ended, or could not be opened. The next one begins with a complete set.</summary>
-    void NoteNoSession();
+    void OnSessionLost();
 
     /// <summary>Sets the local tasks that have both networks and host ports (mode=host). Does not block.</summary>
     void Publish(ImmutableArray<PublishedTask> tasks);

@@ -9,20 +9,20 @@ internal sealed class KnownNetworks
     public Action<bool> Changed { get; set; } = static _ => { };
 
     /// <summary>Null until the first update.</summary>
-    public ReceivedNetworks? Told => _current;
+    public ReceivedNetworks? Current => _current;
 
-    public void Take(NetworkSet set)
+    public void Apply(NetworkSet set)
     {
-        var before = set.Complete || _current is null ? ReceivedNetworks.Nothing : _current;
+        var before = set.Complete || _current is null ? ReceivedNetworks.Empty : _current;
         _current = new ReceivedNetworks(
             before.Networks
-                .RemoveRange(set.GoneNetworks.Select(network => network.Value))
+                .RemoveRange(set.RemovedNetworks.Select(network => network.Value))
                 .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
             before.Guests
-                .RemoveRange(set.GoneTasks.Select(task => task.Value))
-                .SetItems(set.Tasks.Where(task => task.IsGuest && task.Node == set.Self)
+                .RemoveRange(set.RemovedTasks.Select(task => task.Value))
+                .SetItems(set.Tasks.Where(task => task.IsStandalone && task.Node == set.Self)
                     .Select(task => KeyValuePair.Create(task.Id.Value, task))));
-        Changed(set.Complete || !set.Networks.IsEmpty || !set.GoneNetworks.IsEmpty);
+        Changed(set.Complete || !set.Networks.IsEmpty || !set.RemovedNetworks.IsEmpty);
     }
 }
 
@@ -31,7 +31,7 @@ internal sealed class KnownNetworks
 internal sealed record ReceivedNetworks(
     ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedDictionary<string, RoutedTask> Guests)
 {
-    public static ReceivedNetworks Nothing { get; } = new(
+    public static ReceivedNetworks Empty { get; } = new(
         ImmutableSortedDictionary.Create<string, RoutedNetwork>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, RoutedTask>(StringComparer.Ordinal));
 }

@@ -28,7 +28,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
             : container;
 
     /// <summary>Publishes the current ports. Call it when a task has changed.</summary>
-    public void Look()
+    public void Refresh()
     {
         lock (_gate)
         {

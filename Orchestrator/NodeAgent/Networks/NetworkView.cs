@@ -6,7 +6,7 @@ internal sealed record NetworkView
     internal static readonly NetworkView Empty = new();
 
     /// <summary>More tasks than a node stops while another node's daemon is down.</summary>
-    private const int MaxFormer = 500;
+    private const int MaxRemovedTasks = 500;
 
     /// <summary>The number of the last applied set; 0 before the first.</summary>
     internal ulong Number { get; init; }
@@ -35,7 +35,7 @@ internal sealed record NetworkView
         Ordinal<ServedCertificate>();
 
     /// <summary>This node's most recently removed tasks. Other nodes may still route to them.</summary>
-    internal ImmutableArray<RoutedTask> Former { get; init; } = [];
+    internal ImmutableArray<RoutedTask> RemovedTasks { get; init; } = [];
 
     /// <returns>null when sets between the two are missing</returns>
     internal NetworkView? With(NetworkSet set)
@@ -43,28 +43,28 @@ internal sealed record NetworkView
         if (!set.Complete && set.AppliesTo != Number)
             return null;
         var before = set.Complete ? Empty : this;
-        var tasks = before.Tasks.RemoveRange(set.GoneTasks.Select(id => id.Value))
+        var tasks = before.Tasks.RemoveRange(set.RemovedTasks.Select(id => id.Value))
             .SetItems(set.Tasks.Select(task => KeyValuePair.Create(task.Id.Value, task)));
-        var gone = (set.Complete ? Tasks.Keys : set.GoneTasks.Select(id => id.Value))
+        var removed = (set.Complete ? Tasks.Keys : set.RemovedTasks.Select(id => id.Value))
             .Where(id => !tasks.ContainsKey(id)).Select(id => Tasks.GetValueOrDefault(id)).OfType<RoutedTask>();
         return new NetworkView
         {
             Number = set.ResultsIn,
             Self = set.Self,
             DataPort = set.DataPort,
-            Nodes = before.Nodes.RemoveRange(set.GoneNodes)
+            Nodes = before.Nodes.RemoveRange(set.RemovedNodes)
                 .SetItems(set.Nodes.Select(node => KeyValuePair.Create(node.Number, node))),
-            Networks = before.Networks.RemoveRange(set.GoneNetworks.Select(id => id.Value))
+            Networks = before.Networks.RemoveRange(set.RemovedNetworks.Select(id => id.Value))
                 .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
-            Services = before.Services.RemoveRange(set.GoneServices.Select(id => id.Value))
+            Services = before.Services.RemoveRange(set.RemovedServices.Select(id => id.Value))
                 .SetItems(set.Services.Select(service => KeyValuePair.Create(service.Id.Value, service))),
             Tasks = tasks,
-            Names = before.Names.RemoveRange(set.GoneNames)
+            Names = before.Names.RemoveRange(set.RemovedNames)
                 .SetItems(set.Names.Select(name => KeyValuePair.Create(name.Id, name))),
             Proxy = set.Proxy ?? before.Proxy,
-            Certificates = before.Certificates.RemoveRange(set.GoneCertificates)
+            Certificates = before.Certificates.RemoveRange(set.RemovedCertificates)
                 .SetItems(set.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
-            Former = [.. Former.Concat(gone.Where(task => task.Node == set.Self)).TakeLast(MaxFormer)],
+            RemovedTasks = [.. RemovedTasks.Concat(removed.Where(task => task.Node == set.Self)).TakeLast(MaxRemovedTasks)],
         };
     }
 
@@ -78,7 +78,7 @@ internal sealed record NetworkView
     }
 
     /// <summary>A complete set from which this view can be rebuilt.</summary>
-    internal NetworkSet Whole() => new()
+    internal NetworkSet ToCompleteSet() => new()
     {
         Complete = true,
         ResultsIn = Number,

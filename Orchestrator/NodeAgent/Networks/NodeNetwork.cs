@@ -53,7 +53,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private NetworkIntent _desired = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
     private NodeNetworking _description;
-    private NetworkWork? _work;
+    private NetworkReconciler? _reconciler;
     private RoutedState? _routed;
     private ulong _applied;
     private long? _sessionLostAt;
@@ -77,7 +77,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _description = new NodeNetworking
         {
             DataAddress = settings.DataAddress,
-            Error = NetworkAbility.Words(Environment.IsPrivilegedProcess, ProgramFiles.Has),
+            Error = NetworkSupport.CheckPrerequisites(Environment.IsPrivilegedProcess, ProgramFiles.Has),
             Routes = HostRoutes.Read(settings.HostNetns),
             SupportsExtraSubnets = true,
         };
@@ -85,13 +85,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public NodeNetworking Description => Volatile.Read(ref _description);
 
-    public ulong InForce => Volatile.Read(ref _applied);
+    public ulong Applied => Volatile.Read(ref _applied);
 
     public Action Changed { get; set; } = static () => { };
 
     private NetworkIntent Desired => Volatile.Read(ref _desired);
 
-    public void Take(NetworkSet set)
+    public void Receive(NetworkSet set)
     {
         lock (_gate)
         {
@@ -104,14 +104,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             if (_desired.View.With(set) is { } view)
                 _desired = _desired with { View = view };
             else
-                SetMissing(_logger, set.AppliesTo, _desired.View.Number);
+                LogSetMissing(_logger, set.AppliesTo, _desired.View.Number);
         }
         if (_demand.IsUrgent)
             _urgent.Set();
         _changed.Set();
     }
 
-    public void NoteNoSession()
+    public void OnSessionLost()
     {
         lock (_gate)
         {
@@ -127,7 +127,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public ImmutableArray<ServiceId> TakeDemand() => _demand.Take();
 
     public Task LeaveLoadBalancersAsync(CancellationToken ct) =>
-        _work?.Proxy.LeaveLoadBalancersAsync(ct) ?? Task.CompletedTask;
+        _reconciler?.Proxy.LeaveLoadBalancersAsync(ct) ?? Task.CompletedTask;
 
     public FirewallNeeds ReadFirewallNeeds()
     {
@@ -163,7 +163,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         await Task.WhenAny(loops);
         await stop.CancelAsync();
         await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.WhenAll([.. loops, _demand.EndAsync()]);
+        await Task.WhenAll([.. loops, _demand.WaitForEndAsync()]);
     }
 
     /// <summary>
@@ -180,7 +180,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
     {
-        if (task.Networks.All(network => network.Network.ForeignDriver.Length > 0))
+        if (task.Networks.All(network => network.Network.EngineDriver.Length > 0))
             return new PreparedNetworks([.. task.Networks.Select(_ => "")], "");
         if (Description.Error is { Length: > 0 } problem)
             throw new NetworkException(problem);
@@ -195,7 +195,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         try
         {
             var mtu = await waiting.Done.Task.WaitAsync(ct);
-            _work?.Policies.RequireLimits(task.Task);
+            _reconciler?.Policies.RequireLimits(task.Task);
             return new PreparedNetworks(TaskAttachments.Of(task, mtu, _settings.HasIpv6), WriteResolver(task));
         }
         finally
@@ -207,7 +207,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct)
     {
-        var connector = _work?.Connector ?? await FindConnectorAsync(ct);
+        var connector = _reconciler?.Connector ?? await FindConnectorAsync(ct);
         ImmutableArray<Attachment> joins =
         [
             .. attachments.Where(text => text.Length > 0).Select(text => Attachment.Parse(text)
@@ -215,7 +215,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         ];
         await connector.JoinAsync(task, pid, joins, ct);
         var routed = Desired.View.Tasks.GetValueOrDefault(task.Value);
-        if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } main)
+        if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.HasDefaultRoute) is { } main)
             OnDisk(() => _namespaces.Add(task.Value, main.Address, pid));
     }
 
@@ -231,11 +231,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 File.Delete(resolver);
             _namespaces.Remove(task.Value);
         });
-        if (_work is { } work)
+        if (_reconciler is { } work)
             await work.Connector.LeaveAsync(task, ct);
     }
 
-    public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => _work is { } work
+    public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => _reconciler is { } work
         ? work.Connector.EndpointsAsync(ct)
         : throw new NetworkException("the networks of this host are not ready yet");
 
@@ -246,19 +246,19 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         using var maintenancePermit = await _maintenanceLock.AcquireAsync(ct);
         if (!Environment.IsPrivilegedProcess || !ProgramFiles.Missing(ProgramFiles.Has).IsEmpty)
             return;
-        _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
-        await _work.RemoveAsync(ct);
+        _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
+        await _reconciler.RemoveAsync(ct);
         OnDisk(_namespaces.Clear);
     }
 
     /// <summary>Diagnoses the tasks' connectivity. Read-only.</summary>
     /// <returns>null where no networks are used</returns>
     /// <exception cref="NetworkException">the checks cannot run on this host</exception>
-    public async Task<NetworkFacts?> ExamineAsync(CancellationToken ct)
+    public async Task<NetworkFacts?> DiagnoseAsync(CancellationToken ct)
     {
         if (Desired is not { NeedsRouter: true, View: var view })
             return null;
-        if (Description.Error.Length > 0 || _work is not { } work)
+        if (Description.Error.Length > 0 || _reconciler is not { } work)
             return new NetworkFacts { Error = Description.Error };
         bool hasRules;
         using (await _applyLock.AcquireAsync(ct))
@@ -270,13 +270,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             DataPort = view.DataPort,
             DeviceMtu = work.DeviceMtu,
             TaskMtu = work.Mtu,
-            Ways = await new ConnectivityCheck(_programs, _settings, work.Space, _time).RunAsync(view, work.Mtu, ct),
+            PeerPaths = await new ConnectivityCheck(_programs, _settings, work.Netns, _time).RunAsync(view, work.Mtu, ct),
         };
     }
 
     public void Dispose()
     {
-        _work?.Dispose();
+        _reconciler?.Dispose();
         _applyLock.Dispose();
         _maintenanceLock.Dispose();
     }
@@ -298,14 +298,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             try
             {
                 if (!isInitialized || problem.Length > 0)
-                    problem = await NetworkAbility.ProblemAsync(_programs, ct);
+                    problem = await NetworkSupport.CheckAsync(_programs, ct);
                 if (!isInitialized && problem.Length == 0)
                 {
                     await InitializeAsync(ct);
                     isInitialized = true;
                 }
                 _keyChecked.TrySetResult();
-                var fullCheck = _time.GetElapsedTime(checkedAt) >= _settings.Look;
+                var fullCheck = _time.GetElapsedTime(checkedAt) >= _settings.CheckInterval;
                 if (fullCheck)
                     checkedAt = _time.GetTimestamp();
                 if (fullCheck && problem.Length == 0)
@@ -318,7 +318,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 failures++;
                 FailWaiting(e);
             }
-            var pause = _work is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.Look;
+            var pause = _reconciler is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.CheckInterval;
             await _changed.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
             await _urgent.WaitAsync(Debounce, ct);
         }
@@ -328,14 +328,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         while (true)
         {
-            await (_work is { Proxy.IsActive: true } ? _proxy.WaitAsync(HelperPoll, ct) : _proxy.WaitAsync(ct));
-            if (Volatile.Read(ref _routed) is not { } routed || _work?.Proxy is not { } proxy)
+            await (_reconciler is { Proxy.IsActive: true } ? _proxy.WaitAsync(HelperPoll, ct) : _proxy.WaitAsync(ct));
+            if (Volatile.Read(ref _routed) is not { } routed || _reconciler?.Proxy is not { } proxy)
                 continue;
             var mesh = proxy.Mesh;
             lock (_gate)
                 proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Number > 0;
             await proxy.ApplyAsync(routed.Desired, ct);
-            await _demand.FollowAsync(proxy.Holding, ct);
+            await _demand.ConnectAsync(proxy.QueueingProxies, ct);
             if (!ReferenceEquals(mesh, proxy.Mesh))
             {
                 _urgent.Set();
@@ -360,7 +360,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         while (true)
         {
             await _maintain.WaitAsync(failures == 0 ? HelperPoll : Retry.Delay(failures, 0), ct);
-            var fullCheck = failures > 0 || _time.GetElapsedTime(checkedAt) >= _settings.Look;
+            var fullCheck = failures > 0 || _time.GetElapsedTime(checkedAt) >= _settings.CheckInterval;
             if (fullCheck)
                 checkedAt = _time.GetTimestamp();
             try
@@ -389,15 +389,15 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             ImmutableArray<int> unreachable = [];
             try
             {
-                if (!_removed && desired.NeedsRouter && _work is { } work)
-                    unreachable = await monitor.ProbeAsync(work.Space, desired.View, _time, ct);
+                if (!_removed && desired.NeedsRouter && _reconciler is { } work)
+                    unreachable = await monitor.ProbeAsync(work.Netns, desired.View, _time, ct);
             }
             catch (NetworkException)
             {
                 // The other loops report and repair a broken router.
             }
             Describe(before =>
-                before.SilentPeers.SequenceEqual(unreachable) ? before : before with { SilentPeers = unreachable });
+                before.UnreachablePeers.SequenceEqual(unreachable) ? before : before with { UnreachablePeers = unreachable });
         }
     }
 
@@ -410,10 +410,10 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private async Task MaintainAsync(bool fullCheck, CancellationToken ct)
     {
         using var permit = await _maintenanceLock.AcquireAsync(ct);
-        if (_removed || _work is not { } work)
+        if (_removed || _reconciler is not { } work)
             return;
-        var changed = !work.IsKept || _joinError.Length > 0;
-        if (await work.KeepAsync(fullCheck, ct) is not { } view)
+        var changed = !work.IsMaintained || _joinError.Length > 0;
+        if (await work.MaintainAsync(fullCheck, ct) is not { } view)
             return;
         _joinError = "";
         if (changed)
@@ -431,7 +431,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            NotSaved(_logger, e.Message);
+            LogNotSaved(_logger, e.Message);
         }
     }
 
@@ -479,20 +479,20 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             return;
 
         // The files show that an earlier daemon has left a router, whose addresses may have to change.
-        var applies = problem.Length == 0 && (desired.NeedsRouter || _work is not null || HasEarlierFiles());
+        var applies = problem.Length == 0 && (desired.NeedsRouter || _reconciler is not null || HasEarlierFiles());
         if (applies)
         {
-            _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
+            _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
             // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
-            await _work.ApplyAsync(
+            await _reconciler.ApplyAsync(
                 desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Complete)),
                 CancellationToken.None);
-            if (!_work.IsKept)
+            if (!_reconciler.IsMaintained)
                 _maintain.Set();
         }
 
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
-        Finish(!applies && Acknowledge(desired.View.Number, count), problem, desired, waiting);
+        CompleteWaiting(!applies && Acknowledge(desired.View.Number, count), problem, desired, waiting);
         if (applies)
             PassToProxy(new RoutedState(desired, (desired.View.Number, count)));
     }
@@ -505,24 +505,24 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _proxy.Set();
     }
 
-    /// <returns>whether <see cref="InForce"/> has changed</returns>
+    /// <returns>whether <see cref="Applied"/> has changed</returns>
     private bool Acknowledge(ulong number, int count)
     {
         lock (_gate)
         {
-            var changed = count == _fullSyncs && InForce < number;
+            var changed = count == _fullSyncs && Applied < number;
             if (changed)
                 Volatile.Write(ref _applied, number);
             return changed;
         }
     }
 
-    private void Finish(bool changed, string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
+    private void CompleteWaiting(bool changed, string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
     {
         foreach (var task in waiting)
             if (problem.Length > 0)
                 task.Done.TrySetException(new NetworkException(problem));
-            else if (_work is { IsKept: true } work && ProxyConfigs.IsMeshReady(desired, work.Mesh, task.Task))
+            else if (_reconciler is { IsMaintained: true } work && ProxyConfigs.IsMeshReady(desired, work.Mesh, task.Task))
                 task.Done.TrySetResult(work.Mtu);
         if (!Describe(problem.Length > 0 ? problem : _joinError) && changed)
             Changed();
@@ -531,7 +531,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Fails the waiting tasks, which may retry.</summary>
     private void FailWaiting(Exception error)
     {
-        Failed(_logger, error.Message, error is NetworkException ? null : error);
+        LogFailed(_logger, error.Message, error is NetworkException ? null : error);
         ImmutableArray<WaitingTask> waiting;
         lock (_gate)
             waiting = [.. _waiting];
@@ -543,7 +543,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <returns>whether the description has changed</returns>
     private bool Describe(string error)
     {
-        var taken = _work?.TakenPorts ?? [];
+        var taken = _reconciler?.TakenPorts ?? [];
         return Describe(before => before.Error == error && before.TakenPorts.SequenceEqual(taken)
             ? before
             : before with { Error = error, TakenPorts = taken });
@@ -608,13 +608,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     [LoggerMessage(LogLevel.Warning, "Cannot set up networks: {Reason}")]
-    private static partial void Failed(ILogger logger, string reason, Exception? error);
+    private static partial void LogFailed(ILogger logger, string reason, Exception? error);
 
     [LoggerMessage(LogLevel.Warning,
         "Cannot save the network state, so after a reboot this host's networks will wait for a manager: {Reason}")]
-    private static partial void NotSaved(ILogger logger, string reason);
+    private static partial void LogNotSaved(ILogger logger, string reason);
 
     [LoggerMessage(LogLevel.Warning,
         "Received a network update for version {AppliesTo}, but this node has version {Number}")]
-    private static partial void SetMissing(ILogger logger, ulong appliesTo, ulong number);
+    private static partial void LogSetMissing(ILogger logger, ulong appliesTo, ulong number);
 }

@@ -42,7 +42,7 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     public TimeSpan EngineBootTime { get; init; }
 
     /// <summary>The interval of the checks for external changes to the host.</summary>
-    public TimeSpan Look { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a task must be absent from the routes before its idle clients are reset.</summary>
     public TimeSpan ResetDelay { get; init; } = TimeSpan.FromSeconds(10);

@@ -17,7 +17,7 @@ internal static class TaskAttachments
             task = task with { Networks = [.. task.Networks.Select(network => network with { Address6 = "" })] };
         return
         [
-            .. task.Networks.Select(network => network.Network.ForeignDriver.Length > 0
+            .. task.Networks.Select(network => network.Network.EngineDriver.Length > 0
                 ? ""
                 : Create(network, task, network.Network.Id == main, mtu).ToString()),
         ];
@@ -45,29 +45,29 @@ internal static class TaskAttachments
 
     /// <summary>The network for the default route. Prefers a non-internal network, then one with IPv6.</summary>
     private static AssignedNetwork? DefaultRouteOf(TaskNetworks task) =>
-        task.Networks.Where(network => network.Network.ForeignDriver.Length == 0)
+        task.Networks.Where(network => network.Network.EngineDriver.Length == 0)
             .OrderBy(network => network.Network.Internal ? 1 : 0)
             .ThenBy(network => network.Address6.Length == 0 ? 1 : 0)
             .FirstOrDefault();
 
     private static Attachment Create(AssignedNetwork network, TaskNetworks task, bool isDefault, int mtu)
     {
-        var on = network.Network;
+        var routed = network.Network;
         try
         {
             return new Attachment
             {
-                IsGate = isDefault,
+                HasDefaultRoute = isDefault,
                 Address = IPAddress.Parse(network.Address),
-                Gateway = IPAddress.Parse(on.Gateway),
-                Network = on.Number,
-                Subnet = IPNetwork.Parse(on.Subnet),
-                ExtraSubnets = on.Ingress ? [] : [.. on.ExtraSubnets.Select(IPNetwork.Parse)],
+                Gateway = IPAddress.Parse(routed.Gateway),
+                Network = routed.Number,
+                Subnet = IPNetwork.Parse(routed.Subnet),
+                ExtraSubnets = routed.Ingress ? [] : [.. routed.ExtraSubnets.Select(IPNetwork.Parse)],
                 Mtu = mtu,
                 Address6 = network.Address6.Length == 0 ? null : IPAddress.Parse(network.Address6),
-                Gateway6 = network.Address6.Length == 0 ? null : IPAddress.Parse(on.Gateway6),
-                Subnet6 = network.Address6.Length == 0 ? null : IPNetwork.Parse(on.Subnet6),
-                Others =
+                Gateway6 = network.Address6.Length == 0 ? null : IPAddress.Parse(routed.Gateway6),
+                Subnet6 = network.Address6.Length == 0 ? null : IPNetwork.Parse(routed.Subnet6),
+                OtherAddresses =
                 [
                     .. task.Networks.Where(other => other != network)
                         .SelectMany(other => new[] { other.Address, other.Address6 })
@@ -78,7 +78,7 @@ internal static class TaskAttachments
         catch (FormatException e)
         {
             throw new NetworkException(
-                $"task {task.Task} has no valid address on network '{on.Name}' yet: {e.Message}", e);
+                $"task {task.Task} has no valid address on network '{routed.Name}' yet: {e.Message}", e);
         }
     }
 }

@@ -38,7 +38,7 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
         if (ReferenceEquals(view, _saved))
             return;
         Directory.CreateDirectory(settings.Directory);
-        settings.WriteSecret(_path, RecordSerializer.Serialize(view.Whole()));
+        settings.WriteSecret(_path, RecordSerializer.Serialize(view.ToCompleteSet()));
         _saved = view;
     }
 

@@ -115,7 +115,7 @@ internal sealed class LogSink(
             {
                 var body = batch.ToJson(Hostname);
                 for (var failures = 1; !await sink.TrySendAsync(body, ct); failures++)
-                    await Task.Delay(Retries.Delay(failures, chance: 0), clock, ct);
+                    await Task.Delay(Retries.Delay(failures, random: 0), clock, ct);
             }
             foreach (var entry in batch.Entries)
                 if (entry.IsRemoved)

@@ -57,14 +57,14 @@ internal sealed class SinkBatch
         var isGap = line.Stream == LogStream.System;
         var stream = isGap ? "gap" : line.Stream == LogStream.Stdout ? "stdout" : "stderr";
         var text = line.Text.Span;
-        var isWhole = text is [.., (byte)'\n'];
+        var isComplete = text is [.., (byte)'\n'];
         json.WriteStartObject();
         json.WriteString("id", $"{container.TaskId}/{container.Name}/{stream}/{line.Timestamp.UtcTicks}/"
             + $"{(isGap ? 0 : container.Position!.Number)}");
         json.WriteString("time", line.Timestamp.UtcDateTime);
         json.WriteString("stream", stream);
-        json.WriteString("text", Encoding.UTF8.GetString(isWhole ? text[..^1] : text));
-        json.WriteBoolean("partial", !isWhole && !isGap);
+        json.WriteString("text", Encoding.UTF8.GetString(isComplete ? text[..^1] : text));
+        json.WriteBoolean("partial", !isComplete && !isGap);
         json.WriteString("namespace", container.Namespace);
         json.WriteString("service", container.ServiceName);
         json.WriteString("serviceId", container.ServiceId);

@@ -113,7 +113,7 @@ internal sealed class SinkReader(
         ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
-        var (resumption, joiner, isGone) = (new LogResumption(_container.Position), new CharacterJoiner(), false);
+        var (resumption, joiner, isRemoved) = (new LogResumption(_container.Position), new CharacterJoiner(), false);
         var options = new LogOptions { Follow = true, Since = resumption.Since };
         var opened = clock.GetUtcNow();
         var (paused, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
@@ -132,11 +132,11 @@ internal sealed class SinkReader(
             openingTime ??= clock.GetUtcNow() - opened;
             // Docker silently skips files that were created and rotated while a reader was paused. Reading again from
             // the position shows whether that happened.
-            if (IsLate() && line.Timestamp > opened && !isGone)
+            if (IsLate() && line.Timestamp > opened && !isRemoved)
             {
                 if (await InspectAsync(ct) is not null)
                     return ReadEnd.Reopen;
-                isGone = true; // the open files are all that is left
+                isRemoved = true; // the open files are all that is left
             }
             if (_wasRunning)
                 await SetCompleteAsync(false, ct);
@@ -149,10 +149,10 @@ internal sealed class SinkReader(
             await queue.WriteAsync(new SinkEntry(_container, line), ct);
             var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
             paused = isCaughtUp ? TimeSpan.Zero : paused + clock.GetElapsedTime(begin);
-            if (IsLate() && _wasRunning && !isGone)
+            if (IsLate() && _wasRunning && !isRemoved)
                 idle.CancelAfter(IdleTimeout);
         }
-        return isGone || IsLate() ? ReadEnd.Late : ReadEnd.Complete;
+        return isRemoved || IsLate() ? ReadEnd.Late : ReadEnd.Complete;
     }
 
     private bool IsNewNotice => _noticed is null || _noticed.Position != _container.Position;

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Probes;
 internal static class GrpcProbe
 {
     /// <summary>A compression flag and a length precede each message.</summary>
-    private const int FrameHead = 5;
+    private const int HeaderBytes = 5;
 
     private const int MaxResponseBytes = 16 * 1024;
     private const byte ServiceTag = 0x0a;
@@ -30,14 +30,14 @@ internal static class GrpcProbe
         {
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ByteArrayContent(RequestOf(parts is [_, var service] ? service : "")),
+            Content = new ByteArrayContent(EncodeRequest(parts is [_, var service] ? service : "")),
         };
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
         request.Headers.TE.ParseAdd("trailers");
         request.Headers.UserAgent.ParseAdd("swarmnet-probe");
         using var response = await client.SendAsync(request, ct);
         var body = await response.Content.ReadAsByteArrayAsync(ct);
-        return (CodeIn(response.TrailingHeaders) ?? CodeIn(response.Headers)) switch
+        return (GrpcStatusOf(response.TrailingHeaders) ?? GrpcStatusOf(response.Headers)) switch
         {
             null => $"not a gRPC response (HTTP status {(int)response.StatusCode})",
             "0" => ProblemOf(body),
@@ -58,31 +58,31 @@ internal static class GrpcProbe
         _ => "status UNKNOWN",
     };
 
-    private static string? CodeIn(HttpResponseHeaders headers) =>
+    private static string? GrpcStatusOf(HttpResponseHeaders headers) =>
         headers.TryGetValues("grpc-status", out var values) ? values.First() : null;
 
-    private static byte[] RequestOf(string service)
+    private static byte[] EncodeRequest(string service)
     {
         using var frame = new MemoryStream();
         using var writer = new BinaryWriter(frame, Encoding.UTF8);
-        writer.Write(new byte[FrameHead]);
+        writer.Write(new byte[HeaderBytes]);
         if (service.Length > 0)
         {
             writer.Write(ServiceTag);
             writer.Write(service); // a varint length and UTF-8, as in Protocol Buffers
         }
         var bytes = frame.ToArray();
-        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(1), bytes.Length - FrameHead);
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(1), bytes.Length - HeaderBytes);
         return bytes;
     }
 
     private static ulong? StatusOf(ReadOnlySpan<byte> frame)
     {
-        if (frame.Length < FrameHead || frame[0] != 0
-            || BinaryPrimitives.ReadInt32BigEndian(frame[1..]) != frame.Length - FrameHead)
+        if (frame.Length < HeaderBytes || frame[0] != 0
+            || BinaryPrimitives.ReadInt32BigEndian(frame[1..]) != frame.Length - HeaderBytes)
             return null;
         ulong? status = 0;
-        for (var rest = frame[FrameHead..]; !rest.IsEmpty && status is not null;)
+        for (var rest = frame[HeaderBytes..]; !rest.IsEmpty && status is not null;)
         {
             var tag = ReadVarint(ref rest);
             if (tag == StatusTag)

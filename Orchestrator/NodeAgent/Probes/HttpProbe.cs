@@ -18,7 +18,7 @@ internal static class HttpProbe
         var target = new Uri(probe.Target);
         for (var sent = 0; sent < MaxRequests; sent++)
         {
-            using var request = RequestOf(target, probe.Headers);
+            using var request = CreateRequest(target, probe.Headers);
             using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
             var code = (int)response.StatusCode;
             if (!probe.FollowsRedirects || LocalRedirect(response, target, dialer.Address) is not { } next)
@@ -28,7 +28,7 @@ internal static class HttpProbe
         return $"stopped after {MaxRequests} redirects";
     }
 
-    private static HttpRequestMessage RequestOf(Uri target, ImmutableArray<string> headers)
+    private static HttpRequestMessage CreateRequest(Uri target, ImmutableArray<string> headers)
     {
         var request = new HttpRequestMessage(HttpMethod.Get, target);
         var given = headers.Select(header => header.Split(':', 2, StringSplitOptions.TrimEntries)).ToList();

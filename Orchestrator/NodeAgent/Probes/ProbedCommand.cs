@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Probes;
 /// <summary>Expands a container's variables in the command line of its exec probes.</summary>
 internal static class ProbedCommand
 {
-    /// <exception cref="Runtime.RuntimeException">NotYet: the daemon has restarted, and lacks the secrets</exception>
+    /// <exception cref="Runtime.RuntimeException">Pending: the daemon has restarted, and lacks the secrets</exception>
     public static async Task<ImmutableArray<string>> ExpandAsync(
         AgentContext agent, Assignment task, ImmutableArray<string> args, CancellationToken ct)
     {
@@ -15,7 +15,7 @@ internal static class ProbedCommand
             || !args.Any(arg => arg.Contains('$', StringComparison.Ordinal)))
             return args;
         var context = await ContextAsync(agent, task, ct);
-        return ContainerSetup.CommandOfProbe(
+        return ContainerSetup.ExpandProbeCommand(
             args, TemplateExpander.Expand(task.Template.Container, context), context, agent.Files);
     }
 

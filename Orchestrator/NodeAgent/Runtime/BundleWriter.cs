@@ -9,10 +9,10 @@ namespace Orchestrator.NodeAgent.Runtime;
 internal sealed class BundleWriter(string root, uint user, uint group)
 {
     /// <summary>The name of the staging file, which a crash may leave in the root.</summary>
-    public const string Unfinished = ".swarmnet-files.new";
+    public const string StagingName = ".swarmnet-files.new";
 
     private readonly bool _setsOwner = LibC.geteuid() == 0;
-    private readonly string _staged = Path.Join(root, Unfinished);
+    private readonly string _staged = Path.Join(root, StagingName);
 
     /// <summary>A file or link replaces an earlier one atomically.</summary>
     public void Write(BundleEntry entry)
@@ -21,7 +21,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         if (entry.Kind == BundleKind.Folder)
         {
             using var folder = VolumeEntry.OpenSubpath(root, entry.Name);
-            folder.Change(_setsOwner ? user : folder.User, _setsOwner ? group : folder.Group, entry.Mode);
+            folder.SetOwnerAndMode(_setsOwner ? user : folder.User, _setsOwner ? group : folder.Group, entry.Mode);
         }
         else
         {
@@ -72,7 +72,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         else
         {
             Check(Rename(path, _staged), old);
-            if (!IsUntouched(old with { Name = Unfinished }))
+            if (!IsUntouched(old with { Name = StagingName }))
             {
                 TryMove(_staged, path, old);
                 return false;
@@ -102,7 +102,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
             return false;
         if (Rename(_staged, path, LibC.RENAME_EXCHANGE) != 0)
             Check(Rename(_staged, path), old); // some file systems support no flags
-        else if (!IsUntouched(old with { Name = Unfinished }))
+        else if (!IsUntouched(old with { Name = StagingName }))
         {
             Check(Rename(_staged, path, LibC.RENAME_EXCHANGE), old);
             return false;

@@ -20,7 +20,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// Pulls the image according to <see cref="RuntimeTask.Pull"/>, and creates the volumes and the container without
     /// starting it. Returns the container ID.
     /// </summary>
-    /// <exception cref="RuntimeException">NotYet: a task whose network or volumes it shares is not running</exception>
+    /// <exception cref="RuntimeException">Pending: a task whose network or volumes it shares is not running</exception>
     Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct);
 
     /// <summary>Does nothing if the container is already running.</summary>
@@ -39,10 +39,10 @@ public interface IContainerRuntime : IAsyncDisposable
     /// Runs a command in the container, with the container's user and environment. On timeout, the command is killed
     /// if the runtime supports that.
     /// </summary>
-    /// <param name="limit">measured from the start of the command</param>
+    /// <param name="timeout">measured from the start of the command</param>
     /// <exception cref="RuntimeException">the exec request failed; this does not imply a container failure</exception>
     Task<ExecResult> ExecuteAsync(
-        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct);
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct);
 
     /// <summary>Null if there is no such container.</summary>
     Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct);
@@ -77,7 +77,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// </summary>
     /// <param name="networks">their attachments do not matter</param>
     /// <exception cref="RuntimeException">Unavailable: retry later</exception>
-    Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct);
+    Task ReconcileNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct);
 
     /// <summary>Maps an engine network ID to the cluster network; null if it is not a cluster network.</summary>
     Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct);
@@ -106,7 +106,7 @@ public sealed record RuntimeTask(
     /// Ports of a task with networks. The task listens on the target port at its own addresses; the runtime does not
     /// publish them.
     /// </summary>
-    public ImmutableArray<PortConfig> OwnPorts { get; init; } = [];
+    public ImmutableArray<PortConfig> NetworkPorts { get; init; } = [];
 
     /// <summary>Paths of the host devices assigned to this task.</summary>
     public ImmutableArray<string> Devices { get; init; } = [];
@@ -260,8 +260,8 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
 public readonly record struct RuntimeEvent(string? ContainerId);
 
 /// <param name="ExitCode">null if the command timed out</param>
-/// <param name="LastWords">the last line of output</param>
-public sealed record ExecResult(int? ExitCode, string LastWords);
+/// <param name="LastLine">the last line of output</param>
+public sealed record ExecResult(int? ExitCode, string LastLine);
 
 public enum RuntimeFailure
 {
@@ -275,7 +275,7 @@ public enum RuntimeFailure
     NotFound,
 
     /// <summary>A dependency of the task is not ready. Retry soon; the runtime is healthy.</summary>
-    NotYet,
+    Pending,
 }
 
 /// <summary>A runtime call failed; the message is fit for a user to read.</summary>
@@ -288,6 +288,6 @@ public sealed class RuntimeException(RuntimeFailure failure, string message, Exc
     public TaskError Details { get; init; } = TaskError.Other;
 
     internal static RuntimeException WaitingFor(Dependency dependency) => new(
-        RuntimeFailure.NotYet,
-        $"waiting for {dependency.Service} to run on this node: this task shares its {dependency.What}");
+        RuntimeFailure.Pending,
+        $"waiting for {dependency.Service} to run on this node: this task shares its {dependency.Description}");
 }

@@ -32,9 +32,9 @@ public interface IImageStore
 
     /// <summary>Stores the whole image or nothing.</summary>
     /// <returns>false if layers were omitted and the engine refused the transfer</returns>
-    /// <param name="hasRoom">called before each layer, with the bytes that the engine is still going to write</param>
+    /// <param name="hasSpace">called before each layer, with the bytes that the engine is still going to write</param>
     Task<bool> ImportAsync(
-        ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct);
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct);
 
     /// <param name="scratch">an empty, seekable file, which must stay open while the result is in use</param>
     /// <param name="reserve">called with the size of the image before it is written</param>
@@ -53,8 +53,8 @@ public interface IImageStore
     Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct);
 
     /// <summary>Archives exactly these pushed images outside the engine.</summary>
-    /// <param name="hasRoom">whether a directory has this many free bytes</param>
-    Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasRoom, CancellationToken ct);
+    /// <param name="hasSpace">whether a directory has this many free bytes</param>
+    Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct);
 
     /// <summary>Removes unneeded images, oldest first.</summary>
     /// <param name="shouldRemove">called before each removal, with whether the image was pushed</param>

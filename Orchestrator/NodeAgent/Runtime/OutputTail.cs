@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// <summary>Keeps the end of a command's output for error messages. Thread-safe.</summary>
 internal sealed class OutputTail
 {
-    public const int Most = 256;
+    public const int MaxBytes = 256;
 
     private readonly Lock _lock = new();
     private byte[] _tail = [];
@@ -24,8 +24,8 @@ internal sealed class OutputTail
     {
         lock (_lock)
         {
-            byte[] all = [.. _tail, .. written[^Math.Min(written.Length, Most)..]];
-            _tail = all[^Math.Min(all.Length, Most)..];
+            byte[] all = [.. _tail, .. written[^Math.Min(written.Length, MaxBytes)..]];
+            _tail = all[^Math.Min(all.Length, MaxBytes)..];
         }
     }
 

@@ -26,7 +26,7 @@ public sealed record PodRole(string Member, string PauseId)
             Pod = new PodRole(Pause, ""),
             Namespace = main.Namespace,
             HostPorts = main.HostPorts,
-            OwnPorts = main.OwnPorts,
+            NetworkPorts = main.NetworkPorts,
             Networks = main.Networks,
             NodeNetwork = main.NodeNetwork,
             ResolverFile = main.ResolverFile,

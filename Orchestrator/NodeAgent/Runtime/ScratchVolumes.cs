@@ -89,11 +89,11 @@ public sealed class ScratchVolumes(string agentDirectory)
         if (!Directory.Exists(mount.Directory))
         {
             // Renamed when it is complete: the task may change the mode of an existing volume.
-            var unfinished = mount.Directory + "~";
+            var staging = mount.Directory + "~";
             Directory.CreateDirectory(Path.GetDirectoryName(mount.Directory)!, OwnerOnly);
-            Directory.CreateDirectory(unfinished);
-            TaskFolder.Give(unfinished, 0, (uint)(mount.Group ?? 0), mode);
-            Directory.Move(unfinished, mount.Directory);
+            Directory.CreateDirectory(staging);
+            TaskFolder.SetOwnerAndMode(staging, 0, (uint)(mount.Group ?? 0), mode);
+            Directory.Move(staging, mount.Directory);
         }
         if (mount.MemoryBytes is not { } size || IsMounted(mount.Directory))
             return;

@@ -35,14 +35,14 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
     /// for a container, whose user is unknown: its token is readable by all, and the outer directory protects it
     /// </param>
     /// <exception cref="IOException">the files cannot be written</exception>
-    public void Create(string space, bool isMounted)
+    public void Create(string ns, bool isMounted)
     {
         Directory.CreateDirectory(Path, OwnerOnly);
         Directory.CreateDirectory(FilesPath);
         File.SetUnixFileMode(FilesPath, Traversable | Readable);
         if (!isMounted && !File.Exists(OwnerPath))
             File.WriteAllText(OwnerPath, "0");
-        Replace("namespace", space, isSecret: false);
+        Replace("namespace", ns, isSecret: false);
     }
 
     /// <summary>Replaces each changed file atomically: the token last, so its reader finds the matching CA.</summary>
@@ -57,7 +57,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
     }
 
     /// <summary>For a process task: only its user can read the token, also after a renewal.</summary>
-    internal void GiveTo(uint user)
+    internal void SetOwner(uint user)
     {
         File.WriteAllText(OwnerPath + ".new", user.ToString(CultureInfo.InvariantCulture));
         File.Move(OwnerPath + ".new", OwnerPath, overwrite: true);
@@ -83,7 +83,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
     private void Protect(string path, bool isSecret)
     {
         if (isSecret && File.Exists(OwnerPath))
-            TaskFolder.Give(
+            TaskFolder.SetOwnerAndMode(
                 path, uint.Parse(File.ReadAllText(OwnerPath), CultureInfo.InvariantCulture), 0, UnixFileMode.UserRead);
         else
             File.SetUnixFileMode(path, Readable);

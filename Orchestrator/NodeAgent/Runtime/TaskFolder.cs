@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Runtime;
 public sealed record TaskFolder(
     string Path, ImmutableArray<FileReference> Secrets, ImmutableArray<FileReference> Configs)
 {
-    private const string SecretsAt = "/run/secrets";
+    private const string SecretsTarget = "/run/secrets";
 
     private const UnixFileMode FolderMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
@@ -25,13 +25,13 @@ public sealed record TaskFolder(
     /// <summary>Secrets first, each kind in its order.</summary>
     public IEnumerable<HostedFile> Files =>
     [
-        .. Secrets.Select(item => Hosted(item, SecretsPath, SecretsAt)),
+        .. Secrets.Select(item => Hosted(item, SecretsPath, SecretsTarget)),
         .. Configs.Select(item => Hosted(item, ConfigsPath, "/")),
         .. Unpacked,
     ];
 
     /// <summary>Sets <see cref="IsNoExec"/>. The files must exist.</summary>
-    public TaskFolder Probed() => this with
+    public TaskFolder DetectNoExec() => this with
     {
         IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.Program, LibC.X_OK) != 0),
     };
@@ -66,17 +66,17 @@ public sealed record TaskFolder(
     }
 
     /// <summary>For a process task: makes its user the owner and only reader of the files.</summary>
-    internal void GiveTo(uint user, uint group)
+    internal void SetOwner(uint user, uint group)
     {
         foreach (var folder in Directory.EnumerateDirectories(Path, "*", SearchOption.AllDirectories).Prepend(Path))
-            Give(folder, user, group, FolderMode);
+            SetOwnerAndMode(folder, user, group, FolderMode);
         foreach (var file in Directory.EnumerateFiles(Path, "*", SearchOption.AllDirectories))
-            Give(file, user, group, (File.GetUnixFileMode(file) & FolderMode) | UnixFileMode.UserRead);
+            SetOwnerAndMode(file, user, group, (File.GetUnixFileMode(file) & FolderMode) | UnixFileMode.UserRead);
     }
 
     /// <summary>Sets owner and mode. A non-root daemon sets only the mode.</summary>
     /// <exception cref="IOException">the change failed</exception>
-    public static void Give(string path, uint user, uint group, UnixFileMode mode)
+    public static void SetOwnerAndMode(string path, uint user, uint group, UnixFileMode mode)
     {
         if (LibC.geteuid() == 0 && LibC.lchown(path, user, group) != 0)
             throw new IOException($"cannot change the owner of {path} to user {user}: {Errno.Message}");

@@ -85,7 +85,7 @@ internal sealed class VolumeEntry : IDisposable
     }
 
     /// <param name="user"><see cref="uint.MaxValue"/> keeps the owner</param>
-    public void Change(uint user, uint group, UnixFileMode mode)
+    public void SetOwnerAndMode(uint user, uint group, UnixFileMode mode)
     {
         if (LibC.fchownat(Descriptor, "", user, group, LibC.AT_EMPTY_PATH) != 0)
             throw Failure();
@@ -121,7 +121,7 @@ internal sealed class VolumeEntry : IDisposable
         try
         {
             if (isNew && created.IsDirectory)
-                created.Change(template.User, template.Group, template.Mode);
+                created.SetOwnerAndMode(template.User, template.Group, template.Mode);
             return created;
         }
         catch

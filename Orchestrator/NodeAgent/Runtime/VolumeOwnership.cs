@@ -34,7 +34,7 @@ internal static class VolumeOwnership
         try
         {
             using var root = VolumeEntry.OpenRoot(directory);
-            if (IsDone(root, (uint)group))
+            if (HasGroupApplied(root, (uint)group))
                 return;
             ChangeGroup(root, (uint)group, depth: 0, ct);
             // Not every file system has extended attributes.
@@ -67,7 +67,7 @@ internal static class VolumeOwnership
     public static void MakeWorldWritable(string directory) => File.SetUnixFileMode(directory, Everyone);
 
     /// <summary>A database may restrict its data directory to 0700 or 0750, and refuse to start with more.</summary>
-    private static bool IsDone(VolumeEntry root, uint group) =>
+    private static bool HasGroupApplied(VolumeEntry root, uint group) =>
         (root.Group == group && root.Mode.HasFlag(DirectoryAccess))
         || ((root.Mode & (UnixFileMode.GroupWrite | Others)) == 0 && !root.IsEmpty
             && (root.Group == group || MarkerOf(root) == group));
@@ -94,6 +94,6 @@ internal static class VolumeOwnership
             ? entry.Mode | DirectoryAccess
             : (entry.Mode & ~(UnixFileMode.SetUser | UnixFileMode.SetGroup)) | FileAccess;
         if (entry.Group != group || entry.Mode != mode)
-            entry.Change(uint.MaxValue, group, mode);
+            entry.SetOwnerAndMode(uint.MaxValue, group, mode);
     }
 }

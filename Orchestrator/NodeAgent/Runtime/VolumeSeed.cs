@@ -118,7 +118,7 @@ internal sealed class VolumeSeed(string directory, IReadOnlyList<BundleEntry> en
         foreach (var path in Directory.EnumerateFileSystemEntries(folder.HandlePath))
         {
             var name = prefix + Path.GetFileName(path);
-            if (name is RecordName or BundleWriter.Unfinished)
+            if (name is RecordName or BundleWriter.StagingName)
                 continue;
             using var child = folder.Open(Path.GetFileName(path));
             if (child is { IsDirectory: true } && depth < MaxDepth)

@@ -15,7 +15,7 @@ internal static class OutputRedaction
     /// <param name="task">the assignment as it applies to this container</param>
     /// <param name="line">from <see cref="OutputTail"/></param>
     /// <returns>empty if the secrets are unavailable, as after a restart of the daemon</returns>
-    public static async Task<string> HideAsync(AgentContext agent, Assignment task, string line, CancellationToken ct)
+    public static async Task<string> RedactAsync(AgentContext agent, Assignment task, string line, CancellationToken ct)
     {
         var container = task.Template.Container;
         if (line.Length == 0 || !container.HasFileVariables())
@@ -23,7 +23,7 @@ internal static class OutputRedaction
         try
         {
             var context = await ProbedCommand.ContextAsync(agent, task, ct);
-            return Hide(line, agent.Files.SecretsOf(TemplateExpander.Expand(container, context), context));
+            return Redact(line, agent.Files.SecretsOf(TemplateExpander.Expand(container, context), context));
         }
         catch (Exception e) when (e is RuntimeException or TemplateException)
         {
@@ -32,9 +32,9 @@ internal static class OutputRedaction
     }
 
     /// <summary>Replaces each line of each secret, and the end of one whose beginning was cut off.</summary>
-    public static string Hide(string line, IEnumerable<string> secrets)
+    public static string Redact(string line, IEnumerable<string> secrets)
     {
-        var shortest = Encoding.UTF8.GetByteCount(line) >= OutputTail.Most / 2 ? 1 : MinFragment;
+        var shortest = Encoding.UTF8.GetByteCount(line) >= OutputTail.MaxBytes / 2 ? 1 : MinFragment;
         line = line.TrimStart('\uFFFD'); // the rest of a character that was cut
         var isHidden = new bool[line.Length];
         foreach (var part in secrets.SelectMany(secret => secret.ReplaceLineEndings("\n")

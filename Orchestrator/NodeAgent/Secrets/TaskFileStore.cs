@@ -23,7 +23,7 @@ internal sealed class TaskFileStore(string root)
     private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     /// <summary>The suffix of a folder that is still being written.</summary>
-    private const string Unfinished = ".new";
+    private const string StagingSuffix = ".new";
 
     private const string AccountSuffix = ".account";
     private const string ProvidedSuffix = ".provided";
@@ -44,21 +44,21 @@ internal sealed class TaskFileStore(string root)
 
     public bool IsAvailable => root.Length > 0;
 
-    public ImmutableArray<FileId> Sent => [.. Volatile.Read(ref _received).Keys];
+    public ImmutableArray<FileId> ReceivedIds => [.. Volatile.Read(ref _received).Keys];
 
-    public void Take(TaskFileSet set)
+    public void Apply(TaskFileSet set)
     {
         lock (_lock)
             _received = _received.RemoveRange(set.Removed)
                 .SetItems(set.Put.Select(content => KeyValuePair.Create(content.Id, content)));
     }
 
-    public void Take(ProvidedSecret value)
+    public void Apply(ProvidedSecret value)
     {
         var key = (value.TaskId, value.Id);
         if (value.Data.IsEmpty || !IsAvailable)
         {
-            _failures[key] = (RuntimeFailure.NotYet, value.Error);
+            _failures[key] = (RuntimeFailure.Pending, value.Error);
             return;
         }
         lock (_lock)
@@ -76,7 +76,7 @@ internal sealed class TaskFileStore(string root)
 
     /// <summary>Renews the tokens of the tasks that are already prepared.</summary>
     /// <returns>the error of a token that could not be written, or null</returns>
-    public Exception? Take(TaskTokenSet set)
+    public Exception? Apply(TaskTokenSet set)
     {
         Exception? failure = null;
         lock (_lock)
@@ -100,7 +100,7 @@ internal sealed class TaskFileStore(string root)
 
     /// <inheritdoc cref="ServiceAccountFolder.Create"/>
     /// <returns>null if the task has no service account</returns>
-    /// <exception cref="RuntimeException">NotYet: it has no token; Rejected: the files cannot be written</exception>
+    /// <exception cref="RuntimeException">Pending: it has no token; Rejected: the files cannot be written</exception>
     public ServiceAccountFolder? PrepareAccount(Assignment task, bool isMounted)
     {
         if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels) is not { Length: > 0 } name)
@@ -110,7 +110,7 @@ internal sealed class TaskFileStore(string root)
         lock (_lock)
         {
             if (!_tokens.Tokens.TryGetValue(task.TaskId.Value, out var token))
-                throw new RuntimeException(RuntimeFailure.NotYet,
+                throw new RuntimeException(RuntimeFailure.Pending,
                     $"waiting for a token of service account {name}: see swarmnet service-account ls"
                     + Namespaces.Flag(task.Namespace));
             var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), string.Join(',', _tokens.Hosts));
@@ -141,23 +141,23 @@ internal sealed class TaskFileStore(string root)
     /// <param name="member">its name in the pod; empty for the main container</param>
     /// <returns>null if the container references no secrets or configs</returns>
     /// <exception cref="RuntimeException">
-    /// NotYet: a manager has not sent them yet; Rejected: the files cannot be created on this host
+    /// Pending: a manager has not sent them yet; Rejected: the files cannot be created on this host
     /// </exception>
     public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string member = "")
     {
         if (container.HasUploads())
             container = container with { Secrets = container.Secrets.RemoveAll(Uploads.IsUpload) };
-        if (!container.NamesFiles)
+        if (!container.UsesFiles)
             return null;
         if (!IsAvailable)
             throw Reject("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
         var folder = new TaskFolder(FolderOf(task.TaskId, member), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
-            return folder.Probed();
+            return folder.DetectNoExec();
         var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
-        var context = task with { Texts = TextsOf(container, secrets, configs) };
+        var context = task with { Lookups = TextsOf(container, secrets, configs) };
         Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Render(file, context)))]);
-        return folder.Probed();
+        return folder.DetectNoExec();
     }
 
     /// <summary>As <see cref="Prepare"/>, for the secrets that hold uploaded files.</summary>
@@ -197,11 +197,11 @@ internal sealed class TaskFileStore(string root)
         new(FolderOf(task, member) + UploadsSuffix, container);
 
     /// <summary>The configs, then the secrets, that the container takes as variables.</summary>
-    /// <exception cref="RuntimeException">NotYet: a manager has to send them first; Rejected: bad template</exception>
+    /// <exception cref="RuntimeException">Pending: a manager has to send them first; Rejected: bad template</exception>
     public ImmutableArray<VariableSource> VariablesOf(ContainerSpec container, TemplateContext task)
     {
         var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
-        var context = task with { Texts = TextsOf(container, secrets, configs) };
+        var context = task with { Lookups = TextsOf(container, secrets, configs) };
         return [.. Variables("config", configs), .. Variables("secret", secrets)];
 
         // A template can include a secret.
@@ -250,7 +250,7 @@ internal sealed class TaskFileStore(string root)
     }
 
     /// <summary>Removes the files of all other tasks, which a killed daemon may have left behind.</summary>
-    public void KeepOnly(IEnumerable<TaskId> tasks)
+    public void RemoveAllExcept(IEnumerable<TaskId> tasks)
     {
         var kept = tasks.ToHashSet();
         if (IsAvailable)
@@ -279,20 +279,20 @@ internal sealed class TaskFileStore(string root)
     /// <summary>Atomic: the folder gets its final name only when it is complete.</summary>
     private void Write(TaskFolder folder, ImmutableArray<(FileReference Reference, ReadOnlyMemory<byte> Data)> files)
     {
-        var unfinished = folder with { Path = folder.Path + Unfinished };
+        var staging = folder with { Path = folder.Path + StagingSuffix };
         lock (_lock)
             try
             {
                 CreateRoot();
-                TaskFolder.Delete(unfinished.Path);
-                Directory.CreateDirectory(unfinished.Path, OwnerOnly);
-                foreach (var (file, (reference, data)) in unfinished.Files.Zip(files))
+                TaskFolder.Delete(staging.Path);
+                Directory.CreateDirectory(staging.Path, OwnerOnly);
+                foreach (var (file, (reference, data)) in staging.Files.Zip(files))
                     Write(file.Path, reference, data);
-                Directory.Move(unfinished.Path, folder.Path);
+                Directory.Move(staging.Path, folder.Path);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                TaskFolder.Delete(unfinished.Path);
+                TaskFolder.Delete(staging.Path);
                 throw Reject($"cannot write the task's secrets and configs: {e.Message}", e);
             }
     }
@@ -303,7 +303,7 @@ internal sealed class TaskFileStore(string root)
         Directory.CreateDirectory(root);
         if (new DirectoryInfo(root).LinkTarget is not null)
             throw new IOException($"{root} is a symbolic link: remove it");
-        TaskFolder.Give(root, 0, 0, Traversable);
+        TaskFolder.SetOwnerAndMode(root, 0, 0, Traversable);
     }
 
     private string FolderOf(TaskId task, string member = "") =>
@@ -311,14 +311,14 @@ internal sealed class TaskFileStore(string root)
 
     private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
 
-    private ProvidedValues ProvidedOf(TaskId task) => new(FolderOf(task) + ProvidedSuffix);
+    private PluginSecrets ProvidedOf(TaskId task) => new(FolderOf(task) + ProvidedSuffix);
 
     private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', MemberSeparator)[0]);
 
-    private ImmutableArray<ReceivedFile> Contents(string kind, ImmutableArray<FileReference> named) =>
+    private ImmutableArray<ReceivedFile> Contents(string kind, ImmutableArray<FileReference> references) =>
     [
-        .. named.Select(file => new ReceivedFile(file, Volatile.Read(ref _received).GetValueOrDefault(file.Id)
-            ?? throw new RuntimeException(RuntimeFailure.NotYet, $"waiting for a manager to send {kind} {file.Name}"))),
+        .. references.Select(file => new ReceivedFile(file, Volatile.Read(ref _received).GetValueOrDefault(file.Id)
+            ?? throw new RuntimeException(RuntimeFailure.Pending, $"waiting for a manager to send {kind} {file.Name}"))),
     ];
 
     private ImmutableArray<ReceivedFile> SecretContents(ContainerSpec container, TaskId task) =>
@@ -333,13 +333,13 @@ internal sealed class TaskFileStore(string root)
     {
         var subject = $"secret {file.Reference.Name} from plugin {file.Content.Driver}";
         if (!_failures.TryGetValue((task, file.Content.Id), out var failure))
-            return new(RuntimeFailure.NotYet, $"waiting for {subject}");
-        if (failure.Kind == RuntimeFailure.NotYet)
+            return new(RuntimeFailure.Pending, $"waiting for {subject}");
+        if (failure.Kind == RuntimeFailure.Pending)
             return new(failure.Kind, $"waiting for {subject}: {failure.Text}");
         return Reject($"cannot store {subject}: {failure.Text}");
     }
 
-    private static TemplateTexts TextsOf(
+    private static TemplateLookups TextsOf(
         ContainerSpec container, ImmutableArray<ReceivedFile> secrets, ImmutableArray<ReceivedFile> configs) => new()
     {
         Variable = name => ValueOf(container.Env, name),
@@ -371,12 +371,12 @@ internal sealed class TaskFileStore(string root)
             Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserWrite,
         }))
             file.Write(data.Span);
-        TaskFolder.Give(
-            path, Number(reference.User), Number(reference.Group), (UnixFileMode)(reference.Mode & 0xFFF));
+        TaskFolder.SetOwnerAndMode(
+            path, ParseId(reference.User), ParseId(reference.Group), (UnixFileMode)(reference.Mode & 0xFFF));
     }
 
     /// <summary>The API has already validated the text.</summary>
-    internal static uint Number(string text) => text.Length == 0 ? 0 : uint.Parse(text);
+    internal static uint ParseId(string text) => text.Length == 0 ? 0 : uint.Parse(text);
 
     private static string? ValueOf(ImmutableArray<string> env, string name) => env
         .LastOrDefault(entry => entry.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..];

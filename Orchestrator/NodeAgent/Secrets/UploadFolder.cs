@@ -18,20 +18,20 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
     /// <param name="bundles">the data of <see cref="Secrets"/></param>
     public void Write(IEnumerable<ReadOnlyMemory<byte>> bundles)
     {
-        var unfinished = path + ".new";
-        TaskFolder.Delete(unfinished);
+        var staging = path + ".new";
+        TaskFolder.Delete(staging);
         Directory.CreateDirectory(
-            unfinished, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            staging, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         foreach (var (secret, bundle) in Secrets.Zip(bundles))
         {
             var entries = FileBundle.Unpack(bundle.ToArray());
             var writer = new BundleWriter(
-                unfinished, TaskFileStore.Number(secret.User), TaskFileStore.Number(secret.Group));
-            File.WriteAllBytes(Path.Join(unfinished, NameOf(secret) + ".bundle"), bundle.Span);
+                staging, TaskFileStore.ParseId(secret.User), TaskFileStore.ParseId(secret.Group));
+            File.WriteAllBytes(Path.Join(staging, NameOf(secret) + ".bundle"), bundle.Span);
             foreach (var entry in container.VolumeFor(secret) is null ? entries : [])
                 writer.Write(entry with { Name = Path.Join(NameOf(secret), entry.Name) });
         }
-        Directory.Move(unfinished, path);
+        Directory.Move(staging, path);
     }
 
     public List<BundleEntry> EntriesOf(FileReference secret) =>
@@ -41,7 +41,7 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
     public TaskFolder Mounts() => new TaskFolder(path, [], [])
     {
         Unpacked = [.. Secrets.Where(secret => container.VolumeFor(secret) is null).Select(Hosted)],
-    }.Probed();
+    }.DetectNoExec();
 
     private HostedFile Hosted(FileReference secret)
     {

@@ -40,7 +40,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     /// <summary>Returns when the managers remove this node. Any other end of the session throws.</summary>
     /// <param name="end">notified when the send loop has ended</param>
     /// <exception cref="SessionException">the manager refused, ended the session or lost a frame</exception>
-    public async Task RunAsync(ManagerConnection connection, CallEnd end, CancellationToken ct)
+    public async Task RunAsync(ManagerConnection connection, CallWatchdog end, CancellationToken ct)
     {
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
@@ -49,12 +49,12 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         var sending = Task.CompletedTask;
         context.Outbox.Restart();
         context.Lease.Restart();
-        context.Volumes.Take(new VolumeRemovalSet()); // each session sends the pending removals again
+        context.Volumes.Apply(new VolumeRemovalSet()); // each session sends the pending removals again
         try
         {
             using var response = await connection.OpenAsync(
                 ClusterPaths.Session,
-                (stream, unread) => sending = end.AfterAsync(PushContent.EndFirstAsync(
+                (stream, unread) => sending = end.WatchBodyAsync(PushContent.WriteBodyAsync(
                     ended => SendLoopAsync(stream, ended), receiving, unread, session.Token)),
                 EndAsync,
                 handshake.Token);
@@ -90,7 +90,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         if (await ReadAsync(stream, ct) is not SessionSettings settings)
             throw new SessionException("the manager's first frame does not contain the session settings");
-        if (context.Roster.IsFormer(settings))
+        if (context.Roster.IsStale(settings))
             throw new SessionException($"the manager was leader in term {settings.Term}, but this node knows a leader "
                 + $"in term {context.Roster.Settings.Term}") { Leader = "" };
         context.Roster.Succeeded();
@@ -122,14 +122,14 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                     Apply(set);
                     break;
                 case VolumeRemovalSet set:
-                    context.Volumes.Take(set);
+                    context.Volumes.Apply(set);
                     break;
                 case PluginSet set:
                     agent.PluginHost?.Assign(set.Plugins);
                     break;
                 case StatusReceipt receipt:
                     context.Outbox.Acknowledge(receipt.Number);
-                    if (context.Lease.Answered(receipt.Number))
+                    if (context.Lease.Acknowledge(receipt.Number))
                         context.Fence.Release();
                     break;
                 case StreamInvitation invitation:
@@ -158,7 +158,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         Invariant.Require(settings.HeartbeatPeriod > TimeSpan.Zero, "the heartbeat period is positive");
         _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
-        context.Roster.Learn(settings);
+        context.Roster.Update(settings);
         context.SettingsChanged();
         if (settings.HeartbeatPeriod < ping)
             throw new SessionException($"the heartbeat period changed to {settings.HeartbeatPeriod}");
@@ -171,8 +171,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         if (!set.Complete && (known == 0 || set.AppliesTo != known))
             throw new SessionException(
                 $"missed a network update: received one for version {set.AppliesTo}, have {known}");
-        agent.Network.Take(set);
-        context.Networks.Take(set);
+        agent.Network.Receive(set);
+        context.Networks.Apply(set);
         Volatile.Write(ref _networkVersion, set.ResultsIn);
         _sendSignal.Set();
     }
@@ -183,12 +183,12 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
             throw new SessionException(
                 $"missed an assignment update: received one for version {set.AppliesTo}, have {_version}");
         context.Worker.Apply(context.Fence.Hold(set));
-        context.Fence.Look();
+        context.Fence.Check();
         // Only after a complete set is the manager certain to consider this node ready.
         if (set.Complete)
             context.Lease.RenewNow();
         _sendSignal.Set();
-        _version = set.ResultsIn;
+        _version = set.Number;
     }
 
     private async Task SendLoopAsync(Stream stream, CancellationToken ct)
@@ -198,7 +198,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         var usage = context.Usage.Latest;
         var hello = new AgentHello
         {
-            Description = reported, Files = agent.Files.Sent, SupportsStreams = true, Tls = agent.Identity.Current.Tls,
+            Description = reported, Files = agent.Files.ReceivedIds, SupportsStreams = true, Tls = agent.Identity.Current.Tls,
         };
         await SendAsync(stream, hello, ct);
         // Use the monotonic clock: setting the wall clock back would delay heartbeats until the node is marked down.
@@ -211,7 +211,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 await SendAsync(stream, new AgentDescription { Description = reported }, ct);
             }
             // Until the first network set arrives, the applied version is an earlier session's.
-            var applied = Volatile.Read(ref _networkVersion) > 0 ? agent.Network.InForce : 0;
+            var applied = Volatile.Read(ref _networkVersion) > 0 ? agent.Network.Applied : 0;
             if (applied > acknowledged)
             {
                 acknowledged = applied;
@@ -244,8 +244,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
             await SendAsync(stream, statuses, ct);
         if (context.Lease.DueIn() <= TimeSpan.Zero)
         {
-            var renewal = context.Outbox.Ask();
-            context.Lease.Asked(renewal.Number);
+            var renewal = context.Outbox.CreateRenewal();
+            context.Lease.OnRenewalSent(renewal.Number);
             await SendAsync(stream, renewal, ct);
         }
         if (_acceptsUsage && agent.Network.TakeDemand() is { IsEmpty: false } services)

@@ -24,7 +24,7 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
     /// <param name="manager">the session's manager, as <c>ip:port</c></param>
     /// <param name="term">that manager's term</param>
     /// <returns><c>ip:port</c> of the new leader</returns>
-    public async Task<string> NextAsync(string manager, ulong term, CancellationToken ct)
+    public async Task<string> WaitForChangeAsync(string manager, ulong term, CancellationToken ct)
     {
         // Spread the nodes across the managers.
         var first = (int)(agent.Chance.Next() * ushort.MaxValue);
@@ -34,7 +34,7 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
             if (others.Length > 0)
             {
                 var notice = await TryQueryAsync(others[(first + tries) % others.Length], term, ct);
-                if (notice?.Term > term && LeaderHint.AddressIn(notice.Address) is { Length: > 0 } leader
+                if (notice?.Term > term && LeaderHint.Parse(notice.Address) is { Length: > 0 } leader
                     && leader != manager)
                     return leader;
             }
@@ -62,12 +62,12 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException)
         {
-            LogNotHeard(other, PeerException.In(e)?.Message ?? e.Message);
+            LogQueryFailed(other, PeerException.FindIn(e)?.Message ?? e.Message);
             return null;
         }
     }
 
     [LoggerMessage(Level = LogLevel.Debug,
         Message = "cannot get the current leader from the manager at {Manager}: {Error}")]
-    private partial void LogNotHeard(string manager, string error);
+    private partial void LogQueryFailed(string manager, string error);
 }

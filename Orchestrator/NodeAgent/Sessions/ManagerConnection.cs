@@ -48,7 +48,7 @@ internal sealed class ManagerConnection(
         return new SessionException(text, response.StatusCode == HttpStatusCode.Gone)
         {
             IsClone = response.StatusCode == HttpStatusCode.Conflict,
-            Leader = response.StatusCode == HttpStatusCode.ServiceUnavailable ? LeaderHint.In(response) : null,
+            Leader = response.StatusCode == HttpStatusCode.ServiceUnavailable ? LeaderHint.Read(response) : null,
         };
     }
 }

@@ -13,7 +13,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
     public const string FileName = "lease";
 
     /// <summary>Three renewals may fail before the lease expires.</summary>
-    private static readonly TimeSpan Interval = Exclusiveness.Lease / 4;
+    private static readonly TimeSpan Interval = ExclusiveServices.Lease / 4;
 
     private readonly Lock _lock = new();
     private readonly Queue<(ulong Number, HostUptime At)> _pending = new();
@@ -23,7 +23,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
 
     /// <summary>Sets whether renewals are needed, which is while the node has an exclusive task.</summary>
     /// <returns>whether they have just become needed</returns>
-    public bool Need(bool isNeeded)
+    public bool SetNeeded(bool isNeeded)
     {
         lock (_lock)
         {
@@ -34,12 +34,12 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
     }
 
     /// <summary>The lease has expired, so the managers may soon replace the exclusive tasks.</summary>
-    public bool IsOver
+    public bool IsExpired
     {
         get
         {
             lock (_lock)
-                return _renewedAt is not { } renewedAt || !(clock().Since(renewedAt) < Exclusiveness.Lease);
+                return _renewedAt is not { } renewedAt || !(clock().Since(renewedAt) < ExclusiveServices.Lease);
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
     }
 
     /// <summary>Call before sending the renewal with this number.</summary>
-    public void Asked(ulong number)
+    public void OnRenewalSent(ulong number)
     {
         lock (_lock)
         {
@@ -66,7 +66,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
     }
 
     /// <returns>whether any of them was pending</returns>
-    public bool Answered(ulong number)
+    public bool Acknowledge(ulong number)
     {
         lock (_lock)
         {

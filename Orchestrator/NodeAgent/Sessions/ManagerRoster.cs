@@ -11,13 +11,13 @@ namespace Orchestrator.NodeAgent.Sessions;
 internal sealed class ManagerRoster(ImmutableArray<string> configured, params IEnumerable<string> discovered)
 {
     private static readonly Backoff Backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(8), Jitter: 0.5);
-    private static readonly TimeSpan ShortestCap = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinCap = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The backoff during a leader election. It is short so that nodes reach the new leader quickly. It grows every
     /// <see cref="AttemptsPerStep"/> attempts, because all nodes retry at once.
     /// </summary>
-    private static readonly Backoff Election =
+    private static readonly Backoff ElectionBackoff =
         new(TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(3), Jitter: 0.5);
     private const int AttemptsPerStep = 20;
 
@@ -50,24 +50,24 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     public TimeSpan PingInterval => Settings.HeartbeatPeriod / 2;
 
     /// <summary>The connect timeout for the current manager. It grows with each round.</summary>
-    public TimeSpan ConnectLimit =>
+    public TimeSpan ConnectTimeout =>
         _order.Count < 2 ? ClusterConnector.ConnectTimeout : ConnectBackoff.Delay(_failures / _order.Count + 1, 0);
 
     /// <summary>The settings are from a stale leader: this node has seen a higher term, even in a past run.</summary>
     /// <remarks>Terms of different incarnations are not comparable, because a restore resets them.</remarks>
-    public bool IsFormer(SessionSettings settings) =>
+    public bool IsStale(SessionSettings settings) =>
         settings.Incarnation == Settings.Incarnation && settings.Term < Settings.Term;
 
     /// <summary>Applies settings that were just received, or saved before a daemon restart.</summary>
-    public void Learn(SessionSettings settings)
+    public void Update(SessionSettings settings)
     {
         Volatile.Write(ref _settings, settings);
         if (settings.Managers.Length == 0)
             return;
-        var named = settings.Managers.ToHashSet(StringComparer.Ordinal);
+        var listed = settings.Managers.ToHashSet(StringComparer.Ordinal);
         // Until a manager has responded, the configured ones come first: one of them may be this host.
         var first = _lastConnected is null ? _order.Where(configured.Contains) : [_lastConnected];
-        var all = first.Concat(_order.Where(named.Contains)).Concat(settings.Managers).Concat(configured);
+        var all = first.Concat(_order.Where(listed.Contains)).Concat(settings.Managers).Concat(configured);
         Volatile.Write(ref _order, [.. all.Distinct(StringComparer.Ordinal)]);
     }
 
@@ -88,7 +88,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
 
     /// <summary>Records that the current manager is not the leader. Call <see cref="Failed"/> next.</summary>
     /// <param name="leader">the leader's <c>ip:port</c> according to that manager; empty if unknown</param>
-    public void Deferred(string leader)
+    public void Redirected(string leader)
     {
         _leader = leader;
         _electionAttempts = _order.Count + 1;
@@ -99,7 +99,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// moves to the next manager. The delay grows with each full round.
     /// </summary>
     /// <returns>the delay before the next attempt</returns>
-    public TimeSpan Failed(double chance)
+    public TimeSpan Failed(double random)
     {
         var (tried, wasHinted, leader) = (Current, _hinted is not null, _leader);
         Volatile.Write(ref _hinted, null);
@@ -117,15 +117,15 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
             return TimeSpan.Zero;
         }
         _failures++;
-        var delay = (Backoff with { Cap = Cap }).Delay(Math.Max(1, _failures / Math.Max(1, _order.Count)), chance);
+        var delay = (Backoff with { Cap = Cap }).Delay(Math.Max(1, _failures / Math.Max(1, _order.Count)), random);
         if (_electionAttempts == 0)
             return delay;
         _electionAttempts--;
-        var shorter = Election.Delay(1 + (_failures / AttemptsPerStep), chance);
+        var shorter = ElectionBackoff.Delay(1 + (_failures / AttemptsPerStep), random);
         return delay < shorter ? delay : shorter;
     }
 
     /// <summary>A recovered manager waits only a few heartbeats for its nodes, so the backoff is capped.</summary>
     private TimeSpan Cap =>
-        TimeSpan.FromTicks(Math.Clamp(Settings.HeartbeatPeriod.Ticks, ShortestCap.Ticks, Backoff.Cap.Ticks));
+        TimeSpan.FromTicks(Math.Clamp(Settings.HeartbeatPeriod.Ticks, MinCap.Ticks, Backoff.Cap.Ticks));
 }

@@ -51,7 +51,7 @@ internal sealed partial class SessionLoop : IDisposable
     }
 
     /// <summary>Ends the session, and opens none until <see cref="Resume"/>.</summary>
-    public async Task HoldAsync(CancellationToken ct)
+    public async Task PauseAsync(CancellationToken ct)
     {
         lock (_lock)
         {
@@ -73,9 +73,9 @@ internal sealed partial class SessionLoop : IDisposable
     /// <summary>Runs until cancelled, or until the managers remove this node.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        while (!await TryAsync(ct))
+        while (!await TryRunSessionAsync(ct))
         {
-            _agent.Network.NoteNoSession();
+            _agent.Network.OnSessionLost();
             await Task.Delay(_context.Roster.Failed(_agent.Chance.Next()), _agent.Clock, ct);
         }
         _isRemoved = true;
@@ -83,11 +83,11 @@ internal sealed partial class SessionLoop : IDisposable
         _agent.Options.NodeRemoved();
     }
 
-    private async Task<bool> TryAsync(CancellationToken ct)
+    private async Task<bool> TryRunSessionAsync(CancellationToken ct)
     {
         if (_context.Roster.Current is not { } manager)
         {
-            NoteFailure("(none)", "no manager address is known", null);
+            ReportFailure("(none)", "no manager address is known", null);
             return false;
         }
         using var current = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -112,11 +112,11 @@ internal sealed partial class SessionLoop : IDisposable
             // A failure during shutdown is not reported.
             ct.ThrowIfCancellationRequested();
             if (e is SessionException { Leader: { } leader })
-                _context.Roster.Deferred(leader);
-            NoteFailure(manager, PeerException.In(e)?.Message ?? e.Message, e as SessionException);
+                _context.Roster.Redirected(leader);
+            ReportFailure(manager, PeerException.FindIn(e)?.Message ?? e.Message, e as SessionException);
             Failed(e);
             if (!IsExpected(e))
-                LogDefect(manager, e);
+                LogInternalError(manager, e);
             return false;
         }
         finally
@@ -146,13 +146,13 @@ internal sealed partial class SessionLoop : IDisposable
         var watching = WatchAsync(session, manager, lifetime);
         try
         {
-            var end = new CallEnd(_agent.Clock);
-            await end.AwaitAsync(
+            var end = new CallWatchdog(_agent.Clock);
+            await end.RunAsync(
                 async token =>
                 {
                     var interval = manager == _agent.Options.LocalManager ? LocalPingInterval : ping;
                     using var connection =
-                        new ManagerConnection(manager, _connector, interval, _context.Roster.ConnectLimit);
+                        new ManagerConnection(manager, _connector, interval, _context.Roster.ConnectTimeout);
                     await session.RunAsync(connection, end, token);
                 },
                 lifetime.Token);
@@ -176,7 +176,7 @@ internal sealed partial class SessionLoop : IDisposable
     {
         try
         {
-            return await _watch.NextAsync(manager, await session.Term.WaitAsync(lifetime.Token), lifetime.Token);
+            return await _watch.WaitForChangeAsync(manager, await session.Term.WaitAsync(lifetime.Token), lifetime.Token);
         }
         finally
         {
@@ -188,11 +188,11 @@ internal sealed partial class SessionLoop : IDisposable
     private static bool IsExpected(Exception e) => e is SessionException or PeerException or HttpRequestException
         or IOException or InvalidDataException or SocketException or InvariantException or FormatException;
 
-    private void NoteFailure(string manager, string error, SessionException? rejection)
+    private void ReportFailure(string manager, string error, SessionException? rejection)
     {
         _context.Status.Failed(manager, error, rejection);
         if (error == _lastError)
-            LogAgain(manager, error);
+            LogStillFailing(manager, error);
         else
             LogEnded(manager, error);
         _lastError = error;
@@ -203,11 +203,11 @@ internal sealed partial class SessionLoop : IDisposable
     private partial void LogEnded(string manager, string error);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "still no session with the manager at {Manager}: {Error}")]
-    private partial void LogAgain(string manager, string error);
+    private partial void LogStillFailing(string manager, string error);
 
     [LoggerMessage(Level = LogLevel.Error,
         Message = "an internal error in swarmnet ended the session with the manager at {Manager}, reconnecting")]
-    private partial void LogDefect(string manager, Exception e);
+    private partial void LogInternalError(string manager, Exception e);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "this node was removed from its cluster")]
     private partial void LogRemoved();

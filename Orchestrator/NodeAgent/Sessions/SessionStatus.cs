@@ -7,19 +7,19 @@ public sealed record SessionFailure(string Manager, string Error, bool IsClone);
 /// <summary>The outcome of the attempts to open a session.</summary>
 internal sealed class SessionStatus
 {
-    private readonly TaskCompletionSource _noClone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _cloneCheck = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile SessionFailure? _failure;
 
     /// <summary>Null during a session, and before the first attempt has ended.</summary>
     public SessionFailure? Failure => _failure;
 
     /// <summary>Completes when a leader has accepted this host, or when none is reachable.</summary>
-    public Task NoClone => _noClone.Task;
+    public Task CloneCheck => _cloneCheck.Task;
 
     public void Connected()
     {
         _failure = null;
-        _noClone.TrySetResult();
+        _cloneCheck.TrySetResult();
     }
 
     public void Failed(string manager, string error, SessionException? rejection)
@@ -29,6 +29,6 @@ internal sealed class SessionStatus
             return;
         _failure = new SessionFailure(manager, error, rejection is { IsClone: true });
         if (rejection is not ({ IsClone: true } or { Leader.Length: > 0 }))
-            _noClone.TrySetResult();
+            _cloneCheck.TrySetResult();
     }
 }

@@ -10,7 +10,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
     /// <summary>How long a transient state is held back in case a later state replaces it.</summary>
     public static readonly TimeSpan TransientDelay = TimeSpan.FromMilliseconds(100);
 
-    public const int MaxReport = 1000;
+    public const int MaxStatusesPerReport = 1000;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<TaskId, TaskStatus> _waiting = [];
@@ -61,7 +61,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
     }
 
     /// <summary>Drops the statuses of a task that the managers have deleted.</summary>
-    public void Forget(TaskId task)
+    public void Remove(TaskId task)
     {
         lock (_lock)
         {
@@ -74,7 +74,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
     public TimeSpan? DueIn()
     {
         lock (_lock)
-            return _sent.Count > 0 || _waiting.Count == 0 ? null : WaitLeft();
+            return _sent.Count > 0 || _waiting.Count == 0 ? null : DelayLeft();
     }
 
     /// <summary>The next report to send; null if none is due or a receipt is outstanding.</summary>
@@ -82,9 +82,9 @@ internal sealed class StatusOutbox(TimeProvider clock)
     {
         lock (_lock)
         {
-            if (_sent.Count > 0 || _waiting.Count == 0 || WaitLeft() > TimeSpan.Zero)
+            if (_sent.Count > 0 || _waiting.Count == 0 || DelayLeft() > TimeSpan.Zero)
                 return null;
-            foreach (var (task, status) in _waiting.Take(MaxReport))
+            foreach (var (task, status) in _waiting.Take(MaxStatusesPerReport))
                 _sent.Add(task, status);
             foreach (var task in _sent.Keys)
                 _waiting.Remove(task);
@@ -101,7 +101,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
     }
 
     /// <summary>Creates an empty report. The leader's receipt for it renews the lease.</summary>
-    public AgentStatusReport Ask()
+    public AgentStatusReport CreateRenewal()
     {
         lock (_lock)
             return new AgentStatusReport { Number = ++_number };
@@ -139,5 +139,5 @@ internal sealed class StatusOutbox(TimeProvider clock)
     private static bool IsTransient(TaskState state) =>
         state is TaskState.Accepted or TaskState.Preparing or TaskState.Starting;
 
-    private TimeSpan WaitLeft() => _isUrgent ? TimeSpan.Zero : TransientDelay - clock.GetElapsedTime(_waitingSince);
+    private TimeSpan DelayLeft() => _isUrgent ? TimeSpan.Zero : TransientDelay - clock.GetElapsedTime(_waitingSince);
 }

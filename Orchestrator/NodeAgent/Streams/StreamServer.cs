@@ -55,13 +55,13 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
         await Task.Yield();
         try
         {
-            await new CallEnd(agent.Clock).AwaitAsync(token => ServeAsync(dialer, invitation, isOverLimit, token), ct);
+            await new CallWatchdog(agent.Clock).RunAsync(token => ServeAsync(dialer, invitation, isOverLimit, token), ct);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
             // The agent is stopping.
         }
-        catch (HttpRequestException e) when (PeerException.In(e) is { } cause)
+        catch (HttpRequestException e) when (PeerException.FindIn(e) is { } cause)
         {
             LogUnreachable(cause.Message);
         }

@@ -14,7 +14,7 @@ internal static class ContainerSetup
     /// <param name="container">with templates expanded</param>
     /// <param name="context">its labels are the container's options</param>
     /// <returns>a spec that refers only to files. It may contain secrets: never store or log it</returns>
-    /// <exception cref="RuntimeException">NotYet: a secret is yet to arrive; Rejected: a value is unusable</exception>
+    /// <exception cref="RuntimeException">Pending: a secret is yet to arrive; Rejected: a value is unusable</exception>
     public static ContainerSpec Apply(ContainerSpec container, TemplateContext context, TaskFileStore files)
     {
         var labels = context.ServiceLabels;
@@ -30,7 +30,7 @@ internal static class ContainerSetup
     }
 
     /// <summary>Expands the command line of an exec probe. The parameters are those of <see cref="Apply"/>.</summary>
-    public static ImmutableArray<string> CommandOfProbe(
+    public static ImmutableArray<string> ExpandProbeCommand(
         ImmutableArray<string> args, ContainerSpec container, TemplateContext context, TaskFileStore files) =>
         WithVariables(container, context, files, all => all.CommandOfProbe(args));
 
@@ -49,7 +49,7 @@ internal static class ContainerSetup
     }
 
     private static IEnumerable<ImmutableArray<string>> ExecProbes(IReadOnlyDictionary<string, string> labels) =>
-        ProbeOptions.Kinds.Select(kind => kind.Read(labels)).Where(probe => probe?.Way == ProbeKind.Exec)
+        ProbeOptions.Kinds.Select(kind => kind.Read(labels)).Where(probe => probe?.Kind == ProbeKind.Exec)
             .Select(probe => ProbeSyntax.ArgumentsOf(probe!.Target));
 
     private static ContainerSpec WithGroup(ContainerSpec container, string group)

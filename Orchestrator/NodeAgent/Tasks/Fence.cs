@@ -15,16 +15,16 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
     private static readonly string Reason =
-        $"stopped by its node: no manager was reachable for {Exclusiveness.Lease.TotalSeconds:0} s";
+        $"stopped by its node: no manager was reachable for {ExclusiveServices.Lease.TotalSeconds:0} s";
 
     private readonly ConcurrentDictionary<TaskId, Assignment> _held = new();
     private readonly Signal _changed = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Fence");
 
-    public Action Asks { get; set; } = static () => { };
+    public Action RenewalsNeeded { get; set; } = static () => { };
 
     /// <summary>
-    /// Without a lease, holds exclusive tasks in the Ready state until the leader responds. Call <see cref="Look"/>
+    /// Without a lease, holds exclusive tasks in the Ready state until the leader responds. Call <see cref="Check"/>
     /// after applying the result.
     /// </summary>
     public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(MustRun) || !_held.IsEmpty
@@ -32,24 +32,24 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         : set;
 
     /// <summary>Triggers a check after the tasks have changed.</summary>
-    public void Look() => _changed.Set();
+    public void Check() => _changed.Set();
 
     /// <summary>Starts the held tasks after the lease was renewed.</summary>
     public void Release()
     {
         foreach (var task in _held.Keys)
-            if (_held.TryRemove(task, out var wanted))
-                runners.Find(task)?.Assign(wanted);
-        Look();
+            if (_held.TryRemove(task, out var assigned))
+                runners.Find(task)?.Assign(assigned);
+        Check();
     }
 
-    private Assignment Hold(Assignment wanted)
+    private Assignment Hold(Assignment assigned)
     {
-        _held.TryRemove(wanted.TaskId, out _);
-        if (!MustRun(wanted) || wanted.Known.State.IsTerminal() || !lease.IsOver)
-            return wanted;
-        _held[wanted.TaskId] = wanted;
-        return wanted with { Desired = TaskState.Ready };
+        _held.TryRemove(assigned.TaskId, out _);
+        if (!MustRun(assigned) || assigned.StoredStatus.State.IsTerminal() || !lease.IsExpired)
+            return assigned;
+        _held[assigned.TaskId] = assigned;
+        return assigned with { Desired = TaskState.Ready };
     }
 
     public async Task RunAsync(CancellationToken ct)
@@ -59,9 +59,9 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         {
             files.Save(runners.All().Select(runner => runner.View.Task));
             var running = runners.All().Where(runner => IsExclusive(runner.View.Task)).ToArray();
-            if (lease.Need(running.Length > 0 || !_held.IsEmpty))
-                Asks();
-            if (running.Length > 0 && lease.IsOver)
+            if (lease.SetNeeded(running.Length > 0 || !_held.IsEmpty))
+                RenewalsNeeded();
+            if (running.Length > 0 && lease.IsExpired)
                 foreach (var runner in running)
                 {
                     LogFenced(runner.TaskId.Value);
@@ -81,8 +81,8 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
             || (task.Status.State >= TaskState.Starting
                 && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels)));
 
-    private static bool MustRun(Assignment wanted) => wanted.Desired is > TaskState.Ready and <= TaskState.Complete
-        && ServiceOptions.Exclusive.Read(wanted.ServiceLabels);
+    private static bool MustRun(Assignment assigned) => assigned.Desired is > TaskState.Ready and <= TaskState.Complete
+        && ServiceOptions.Exclusive.Read(assigned.ServiceLabels);
 
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "stopping exclusive task {Task}: no leader has responded, and another node may take over the task")]

@@ -19,7 +19,7 @@ internal static class GrantedResources
 
     /// <summary>The resource units whose names are device paths.</summary>
     public static ImmutableArray<string> DevicesOf(ImmutableArray<GenericResource> granted) =>
-        [.. granted.Select(resource => resource.Unit).Where(DevicePath.Is)];
+        [.. granted.Select(resource => resource.Unit).Where(DevicePath.IsValid)];
 
     private static string Text(GenericResource resource) =>
         resource.Unit.Length > 0 ? resource.Unit : $"{resource.Count}";

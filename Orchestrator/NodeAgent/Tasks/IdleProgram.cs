@@ -19,9 +19,9 @@ internal static class IdleProgram
             return (container with { Command = ["/bin/sleep"], Args = ["infinity"] }, mounted);
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
-        var own = files.PrepareProgram(task, Target, program);
-        var all = mounted ?? own with { Configs = [] };
-        all = all with { Unpacked = [.. mounted?.Unpacked ?? [], .. own.Files] };
-        return (container with { Command = [Target], Args = [] }, all.Probed());
+        var folder = files.PrepareProgram(task, Target, program);
+        var all = mounted ?? folder with { Configs = [] };
+        all = all with { Unpacked = [.. mounted?.Unpacked ?? [], .. folder.Files] };
+        return (container with { Command = [Target], Args = [] }, all.DetectNoExec());
     }
 }

@@ -17,11 +17,11 @@ public sealed record RestartTask : Step.Call;
 /// </summary>
 internal static class InPlaceStepper
 {
-    private const string StartingAgain = "not ready: starting again";
+    private const string RestartingError = "not ready: starting again";
 
     /// <param name="main">the step that the main container would take otherwise</param>
     /// <returns>null if that step applies</returns>
-    public static Step? Decide(TaskRecord task, ContainerFinding seen, Step main, DateTimeOffset now)
+    public static Step? Decide(TaskRecord task, InspectResult seen, Step main, DateTimeOffset now)
     {
         var isActive =
             task is { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running };
@@ -34,7 +34,7 @@ internal static class InPlaceStepper
                 Suspension = new() { Number = requested.Number, Since = now },
             });
         // In the other cases, the ordinary step inspects the containers or reports their removal.
-        if (seen is not ContainerFinding.Seen found || (task.IsPod && seen.Members is null))
+        if (seen is not InspectResult.Seen found || (task.IsPod && seen.Members is null))
             return null;
         // A host or engine shutdown has removed the container, so there is nothing to restart.
         if (found.Container is { Interruption: not null, StartedAt: null })
@@ -64,7 +64,7 @@ internal static class InPlaceStepper
     public static TaskRecord Restarted(TaskRecord task) => task with
     {
         RestartAt = null, Started = true, DrainingSince = null, LongRequests = null,
-        Unhealthy = false, IsReady = false, Unready = "", Lifeless = "", IsPrimary = false,
+        Unhealthy = false, IsReady = false, ReadinessError = "", LivenessError = "", IsPrimary = false,
     };
 
     private static TaskStatus Restarting(TaskRecord task, DateTimeOffset now) => task.Status with
@@ -72,24 +72,24 @@ internal static class InPlaceStepper
         IsRestarting = true,
         IsPrimary = false,
         Message = "waiting to start again",
-        StoredTrial = TrialHolder.None,
+        StoredTrial = TrialKind.None,
         Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,
     };
 
     private static bool IsSuspended(TaskRecord task) =>
         task.Status.Suspension is { Phase: not SuspensionPhase.Resumed };
 
-    private static Step Suspend(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    private static Step Suspend(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var progress = task.Status.Suspension!;
-        var runs = (seen.Members ?? []).Append(seen.Container)
+        var isRunning = (seen.Members ?? []).Append(seen.Container)
             .Any(container => container is { State: ContainerState.Running, Member: not PodRole.Pause });
         // The limit does not shorten the grace period: a database must be able to shut down cleanly.
-        if (runs && progress.Phase == SuspensionPhase.Stopping)
+        if (isRunning && progress.Phase == SuspensionPhase.Stopping)
             return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();
         var deadline = DeadlineOf(task, progress, now);
-        if (runs || deadline <= now)
-            return Enter(SuspensionPhase.Resumed, StartingAgain) with { RestartAt = now };
+        if (isRunning || deadline <= now)
+            return Enter(SuspensionPhase.Resumed, RestartingError) with { RestartAt = now };
         return progress.Phase == SuspensionPhase.Stopping
             ? Enter(SuspensionPhase.Stopped, task.Status.Error)
             : new Step.Wait(deadline) { IsWatching = true };
@@ -125,7 +125,7 @@ internal static class InPlaceStepper
         return due > now && due <= now + PodProgress.Restart.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
-    private static Step? AfterFailure(TaskRecord task, ContainerFinding.Seen seen, Step main, DateTimeOffset now)
+    private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step main, DateTimeOffset now)
     {
         if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts
             || (task.IsPod && new PodView(task, seen).Pause?.State != ContainerState.Running))
@@ -137,9 +137,9 @@ internal static class InPlaceStepper
         if (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
             return null;
         if (ended.Interruption is not null && !task.Unhealthy)
-            return new Step.Report(Restarting(task, now).WithError(StartingAgain) with { Container = end.Container })
+            return new Step.Report(Restarting(task, now).WithError(RestartingError) with { Container = end.Container })
             {
-                RestartAt = now + PodProgress.Restart.Delay(1, chance: 0),
+                RestartAt = now + PodProgress.Restart.Delay(1, random: 0),
             };
         return ScheduleRestart(task, ended, end, now);
     }
@@ -158,7 +158,7 @@ internal static class InPlaceStepper
         };
         return new Step.Report(status)
         {
-            RestartAt = now + PodProgress.Restart.Delay(shortRuns, chance: 0), ShortRuns = shortRuns,
+            RestartAt = now + PodProgress.Restart.Delay(shortRuns, random: 0), ShortRuns = shortRuns,
         };
     }
 

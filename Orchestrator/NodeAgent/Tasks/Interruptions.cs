@@ -32,7 +32,7 @@ internal static class Interruptions
         if (task.Unhealthy && container is { State: ContainerState.Exited, HealthOutput: { Length: > 0 } output })
             container = container with
             {
-                LastLine = InertText.Of(await OutputRedaction.HideAsync(agent, task.Assignment, output, ct)),
+                LastLine = SanitizedText.Of(await OutputRedaction.RedactAsync(agent, task.Assignment, output, ct)),
             };
         return container.Interruption is null && NeedsCheck(task, container)
             ? container with { Interruption = await FindAsync(agent, task, container, ct) }

@@ -13,7 +13,7 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Longer grace periods could overflow a timer.</summary>
-    private static readonly TimeSpan LongestGrace = TimeSpan.FromDays(1);
+    private static readonly TimeSpan MaxGrace = TimeSpan.FromDays(1);
 
     private readonly ExclusiveTaskFiles _files = new(directory, log);
     private readonly ManagerLease _lease = new(Path.Combine(directory, ManagerLease.FileName), uptime, log);
@@ -21,7 +21,7 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
 
     public bool HasTasks => _files.Load().Count > 0;
 
-    public bool IsDue => _lease.IsOver;
+    public bool IsDue => _lease.IsExpired;
 
     /// <returns>true when no exclusive task runs any more</returns>
     public async Task<bool> TryStopAsync(IContainerRuntime runtime, CancellationToken ct)
@@ -29,9 +29,9 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         var graces = _files.Load();
         try
         {
-            using var limit = new CancellationTokenSource(CallTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
-            var running = (await runtime.ListAsync(either.Token))
+            using var timeout = new CancellationTokenSource(CallTimeout, time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+            var running = (await runtime.ListAsync(linked.Token))
                 .Where(task => task.State == ContainerState.Running && graces.ContainsKey(task.TaskId)).ToArray();
             _files.AddFenced(running.Select(task => task.TaskId));
             await Task.WhenAll(running.GroupBy(container => container.TaskId)
@@ -52,14 +52,14 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         IContainerRuntime runtime, IGrouping<TaskId, ContainerObservation> task, TimeSpan grace, CancellationToken ct)
     {
         LogFenced(task.Key.Value);
-        using var limit = new CancellationTokenSource(grace < LongestGrace ? grace + CallTimeout : LongestGrace, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
-        var (began, left) = (time.GetTimestamp(), grace);
+        using var timeout = new CancellationTokenSource(grace < MaxGrace ? grace + CallTimeout : MaxGrace, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        var (start, left) = (time.GetTimestamp(), grace);
         foreach (var stage in task.GroupBy(member => member.Member switch { "" => 0, PodRole.Pause => 2, _ => 1 })
             .OrderBy(stage => stage.Key))
         {
-            await Task.WhenAll(stage.Select(container => runtime.StopAsync(container.ContainerId, left, either.Token)));
-            left = TimeSpan.FromTicks(Math.Max(0, (grace - time.GetElapsedTime(began)).Ticks));
+            await Task.WhenAll(stage.Select(container => runtime.StopAsync(container.ContainerId, left, linked.Token)));
+            left = TimeSpan.FromTicks(Math.Max(0, (grace - time.GetElapsedTime(start)).Ticks));
         }
     }
 

@@ -22,14 +22,14 @@ public sealed record LongRequests
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
     /// <returns>null if the ordinary drain applies</returns>
-    internal static Step? Next(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    internal static Step? Next(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         if (task.DrainingSince is not { } since)
             return null;
         if (task.Status.AwaitsLongRequest)
             return Await(task, seen, since, now);
-        if (task.LongRequests is not null && now >= since && now < since + TaskStepper.RotationLimit)
-            return new Step.Wait(since + TaskStepper.RotationLimit);
+        if (task.LongRequests is not null && now >= since && now < since + TaskStepper.PropagationDelay)
+            return new Step.Wait(since + TaskStepper.PropagationDelay);
         var first = task.LongRequests?.Since ?? since;
         // Leaving load balancing a second time takes longer than the rest of a short grace period.
         if (seen.Requests.IsEmpty || now - since < Threshold || now + Threshold > first + task.Grace)
@@ -38,9 +38,9 @@ public sealed record LongRequests
         return Report(task, isAwaiting: true, now) with { LongRequests = awaited };
     }
 
-    private static Step Await(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset since, DateTimeOffset now)
+    private static Step Await(TaskRecord task, InspectResult.Seen seen, DateTimeOffset since, DateTimeOffset now)
     {
-        if (now < since || now >= since + task.Grace || (seen.ProbedAt is not null && !seen.Answers))
+        if (now < since || now >= since + task.Grace || (seen.ProbedAt is not null && !seen.IsActive))
             return Report(task, isAwaiting: false, now) with { DrainingSince = now };
         return seen.ProbedAt + PollInterval is { } next && next > now
             ? new Step.Wait(next) { IsWatching = true }

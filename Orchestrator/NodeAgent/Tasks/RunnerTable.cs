@@ -20,16 +20,16 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly Signal _emptied = new(agent.Clock);
     private readonly CancellationTokenSource _stop = new();
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
-    private StoppedReads? _stoppedReads;
+    private BackupReads? _backupReads;
     private bool _listed;
     private volatile bool _anyShares;
 
     /// <summary>Completes unless this host is a clone of another node. Restarts in place wait for it.</summary>
-    public Task NoClone { get; init; } = Task.CompletedTask;
+    public Task CloneCheck { get; init; } = Task.CompletedTask;
 
     public TaskScratch Scratch => calls.Scratch;
 
-    public StoppedReads StoppedReads => LazyInitializer.EnsureInitialized(ref _stoppedReads, () => new(Records));
+    public BackupReads StoppedReads => LazyInitializer.EnsureInitialized(ref _backupReads, () => new(Records));
 
     public TaskRunner? Find(TaskId task) => _runners.GetValueOrDefault(task);
 
@@ -115,7 +115,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot };
         // A listing does not show why a container has ended or vanished.
-        if (listed?.Any(task.IsOwn) == false && Interruptions.NeedsCheck(task, null))
+        if (listed?.Any(task.IsMain) == false && Interruptions.NeedsCheck(task, null))
             listed = null;
         isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
         var view = TaskProgress.NewView(task, listed, isFresh);
@@ -154,7 +154,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             }
             catch (Exception e)
             {
-                LogDefect(runner.TaskId.Value, e);
+                LogInternalError(runner.TaskId.Value, e);
             }
             await Task.Delay(RetryDelay, agent.Clock, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -184,7 +184,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private string? ReasonToWait(Assignment task)
     {
-        if (StrayTasks.Block(All().Select(runner => runner.View), task))
+        if (StrayTasks.BlockStart(All().Select(runner => runner.View), task))
             return "waiting for the previous task's container to stop";
         var stopped = task.Shared.FirstOrDefault(
             shared => Find(shared.TaskId) is { } owner && InPlaceStepper.IsDown(owner.View.Task));
@@ -193,16 +193,16 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private async Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
     {
-        await NoClone.WaitAsync(ct);
+        await CloneCheck.WaitAsync(ct);
         // Without a pause container, the task gets a new network namespace.
         foreach (var runner in _anyShares && !task.IsPod ? All() : [])
             if (LosesNetwork(runner.View, task.TaskId))
                 runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
-        await StoppedReads.EndAsync(task.Assignment, ct);
+        await StoppedReads.CancelAsync(task.Assignment, ct);
     }
 
     private static bool LosesNetwork(TaskAndContainer view, TaskId owner) =>
-        view.Seen.AnyRuns && SharesNetwork(view.Task.Assignment, owner)
+        view.Seen.AnyRunning && SharesNetwork(view.Task.Assignment, owner)
         && (view.Task.IsPod || !InPlaceStepper.IsDown(view.Task));
 
     private static bool SharesNetwork(Assignment task, TaskId owner) =>
@@ -227,5 +227,5 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     [LoggerMessage(Level = LogLevel.Error,
         Message = "task {Task}: an internal error in swarmnet interrupted its processing, resuming")]
-    private partial void LogDefect(string task, Exception e);
+    private partial void LogInternalError(string task, Exception e);
 }

@@ -13,7 +13,7 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Executes runtime calls for tasks, with bounded concurrency.</summary>
-internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirectory directory, Func<NodeDescription> node)
+internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister lister, Func<NodeDescription> node)
     : IDisposable
 {
     /// <summary>A pull can be slow. A change of desired state cancels it.</summary>
@@ -37,10 +37,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
 
     /// <summary>Returns the container after an inspection, a preparation or a start; otherwise null.</summary>
     /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
-    public async Task<ContainerObservation?> MakeAsync(TaskRecord task, Step.Call call, CancellationToken ct)
+    public async Task<ContainerObservation?> ExecuteAsync(TaskRecord task, Step.Call call, CancellationToken ct)
     {
         if (call is Step.Locate)
-            return (await directory.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
+            return (await lister.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
                 ? await Timed.RunAsync(
                     token => Interruptions.CheckAsync(agent, task, located, token), InspectTimeout, agent.Clock, ct)
                 : null;
@@ -55,18 +55,18 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         using var span = AgentInstruments.Begin(call, task.Assignment);
         try
         {
-            var begin = Stopwatch.GetTimestamp();
+            var start = Stopwatch.GetTimestamp();
             var result = await Timed.RunAsync(
                 token => DispatchAsync(task, call, token), TimeoutOf(task, call), agent.Clock, ct);
-            AgentInstruments.Count(call, begin);
+            AgentInstruments.Count(call, start);
             if (call is not Step.Inspect && _log.IsEnabled(LogLevel.Debug))
-                LogDone(_log, task.Assignment.TaskName, call.GetType().Name, Stopwatch.GetElapsedTime(begin));
+                LogDone(_log, task.Assignment.TaskName, call.GetType().Name, Stopwatch.GetElapsedTime(start));
             return result;
         }
         catch (NetworkException e)
         {
             // A transient error that is neither the task's nor the runtime's fault, so the task waits.
-            throw new RuntimeException(RuntimeFailure.NotYet, $"network: {e.Message}", e);
+            throw new RuntimeException(RuntimeFailure.Pending, $"network: {e.Message}", e);
         }
         finally
         {
@@ -175,7 +175,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         var main = ToRuntime(task, member: null);
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
         var members = task.Template.PodContainers()
-            .Select(member => (member.Name, Spec: Named(member.Name, () => ToRuntime(task.ViewOf(member), member))))
+            .Select(member => (member.Name, Spec: InMember(member.Name, () => ToRuntime(task.ViewOf(member), member))))
             .ToArray();
         main = await JoinAsync(main with { Notify = notify }, task, ct);
         await Scratch.CreateAsync(
@@ -187,7 +187,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels),
         };
         foreach (var (name, runtimeTask) in members)
-            await NamedAsync(name, () => agent.Runtime.PrepareAsync(
+            await InMemberAsync(name, () => agent.Runtime.PrepareAsync(
                 runtimeTask with
                 {
                     Name = $"{main.Name}.{name}", Pod = role with { Member = name }, ResolverFile = main.ResolverFile,
@@ -200,7 +200,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private Task StartMemberAsync(Assignment task, StartMember start, Action<string> notify, CancellationToken ct) =>
         task.Template.PodContainers().FirstOrDefault(member => member.Name == start.Name) is not { } member
             ? agent.Runtime.StartAsync(start.ContainerId, ct)
-            : NamedAsync(start.Name, async () =>
+            : InMemberAsync(start.Name, async () =>
             {
                 notify(await BeforeStartAsync(task.ViewOf(member), member, ct));
                 await (start.IsRestart
@@ -245,13 +245,13 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     {
         // After a reboot, the task's secrets and networks are gone, and the managers may have replaced it.
         if (task.Boot != agent.Uptime().Boot)
-            throw TaskEnd.Refusal(TaskErrorKind.HostEvent);
+            throw TaskEnd.ErrorFor(TaskErrorKind.HostEvent);
         if (task.IsPod)
         {
-            var pod = new PodView(task, ContainerFinding.Absent with { Members = await _pods.ListAsync(task, ct) });
+            var pod = new PodView(task, InspectResult.Absent with { Members = await _pods.ListAsync(task, ct) });
             if (pod.Pause is { State: ContainerState.Exited } pause
                 && (await Interruptions.CheckAsync(agent, task, pause, ct)).Interruption is { } interruption)
-                throw TaskEnd.Refusal(interruption);
+                throw TaskEnd.ErrorFor(interruption);
             if (pod.Pause?.State != ContainerState.Running)
                 throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
             foreach (var (spec, record, _) in pod.Members.Where(member => member.IsSidecar && !member.IsRunning))
@@ -262,7 +262,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         await agent.Runtime.RestartAsync(task.ContainerId, ct);
     }
 
-    private static RuntimeTask Named(string member, Func<RuntimeTask> work)
+    private static RuntimeTask InMember(string member, Func<RuntimeTask> work)
     {
         try
         {
@@ -270,11 +270,11 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         }
         catch (RuntimeException e)
         {
-            throw Of(member, e);
+            throw PrefixError(member, e);
         }
     }
 
-    private static async Task NamedAsync(string member, Func<Task> work)
+    private static async Task InMemberAsync(string member, Func<Task> work)
     {
         try
         {
@@ -282,11 +282,11 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         }
         catch (RuntimeException e)
         {
-            throw Of(member, e);
+            throw PrefixError(member, e);
         }
     }
 
-    private static RuntimeException Of(string member, RuntimeException e) =>
+    private static RuntimeException PrefixError(string member, RuntimeException e) =>
         new(e.Failure, $"container {member}: {e.Message}", e) { Details = e.Details };
 
     private async Task<RuntimeTask> JoinAsync(RuntimeTask runtimeTask, Assignment task, CancellationToken ct)
@@ -306,14 +306,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         new(joined.Network.Id, EngineNames.Of(joined.Network.Namespace, joined.Network.Name), attachment)
         {
             Aliases = joined.Aliases,
-            ForeignDriver = joined.Network.ForeignDriver,
+            ForeignDriver = joined.Network.EngineDriver,
             ConfigFrom = joined.Network.ConfigFrom,
             Options = joined.Network.Options,
             DriverOptions = joined.DriverOptions,
         };
 
     /// <summary>An engine refuses a limit above its number of CPUs, although such a limit always holds.</summary>
-    private ResourceLimits WithinNode(ResourceLimits limits) =>
+    private ResourceLimits CapToNode(ResourceLimits limits) =>
         node().Resources.NanoCpus is > 0 and var cpus && limits.NanoCpus > cpus
             ? limits with { NanoCpus = cpus }
             : limits;
@@ -337,16 +337,16 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
                 task.TaskName, GrantedResources.AddTo(container, task.Granted))
             {
-                Limits = WithinNode(task.Template.Resources?.Limits ?? new()),
+                Limits = CapToNode(task.Template.Resources?.Limits ?? new()),
                 HostPorts = hasOwnAddress ? [] : task.HostPorts,
-                OwnPorts = hasOwnAddress ? [.. task.HostPorts, .. task.IngressPorts] : [],
+                NetworkPorts = hasOwnAddress ? [.. task.HostPorts, .. task.IngressPorts] : [],
                 Namespace = task.Namespace,
                 NodeNetwork = task.NodeNetwork,
                 Domain = IdentityOptions.DomainOf(task),
                 Devices = GrantedResources.DevicesOf(task.Granted),
                 LogDriver = task.Template.LogDriver,
                 Shared = SourcesOf(task),
-                Privileges = PrivilegeGate.Grant(agent, task),
+                Privileges = PrivilegePolicy.Grant(agent, task),
                 Files = agent.Files.Prepare(container, context, member?.Name ?? ""),
                 Uploaded = uploaded,
                 Scratch = Scratch.Plan(task, member, context),

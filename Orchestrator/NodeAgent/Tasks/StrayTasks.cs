@@ -8,7 +8,7 @@ internal static class StrayTasks
 {
     /// <summary>Whether the task needs exclusive write access, and such a predecessor may still be running.</summary>
     /// <param name="others">the tasks of the node</param>
-    public static bool Block(IEnumerable<TaskAndContainer> others, Assignment task) =>
+    public static bool BlockStart(IEnumerable<TaskAndContainer> others, Assignment task) =>
         WritableMounts.NeedSingleWriter(task.Template, null) && others.Any(other => MayRun(other)
             && other.Task.Assignment.Namespace == task.Namespace
             && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
@@ -20,8 +20,8 @@ internal static class StrayTasks
         var hasEnded = task.Status.State.IsTerminal();
         if (!task.Dropped && !hasEnded)
             return false;
-        if (seen is not ContainerFinding.NotLooked)
-            return seen.AnyRuns;
+        if (seen is not InspectResult.NotInspected)
+            return seen.AnyRunning;
         return task is { Stopped: false, ContainerId.Length: > 0 } && (!hasEnded || task.Failures > 0);
     }
 }

@@ -10,20 +10,20 @@ internal static class TaskEnd
 
     /// <summary>Why a running task is to be replaced.</summary>
     public static string UnhealthyReason(TaskRecord task) =>
-        task.Lifeless.Length > 0 ? $"liveness probe failed: {task.Lifeless}" : UnhealthyContainer;
+        task.LivenessError.Length > 0 ? $"liveness probe failed: {task.LivenessError}" : UnhealthyContainer;
 
     /// <param name="container">null when there never was one</param>
-    public static TaskStatus OnRequest(ContainerObservation? container, DateTimeOffset now) =>
+    public static TaskStatus OnShutdown(ContainerObservation? container, DateTimeOffset now) =>
         Status(TaskState.Shutdown, "shutdown", container, now);
 
     /// <param name="stopped">the status of a task that the node has stopped</param>
-    public static TaskStatus WithHost(TaskStatus stopped) =>
+    public static TaskStatus OnHostShutdown(TaskStatus stopped) =>
         (stopped with { State = TaskState.Failed, Message = "failed" })
             .WithError(TextOf(TaskErrorKind.HostEvent), TaskError.Of(TaskErrorKind.HostEvent));
 
     /// <summary>For a task that its node had to stop. The managers replace it as if the node were lost.</summary>
     /// <param name="container">null when there never was one</param>
-    public static TaskStatus OfFenced(TaskRecord task, ContainerObservation? container, DateTimeOffset now) =>
+    public static TaskStatus OnFenced(TaskRecord task, ContainerObservation? container, DateTimeOffset now) =>
         Status(TaskState.Orphaned, "stopped", container, now) with { Error = task.Fenced };
 
     /// <summary>The process exited on its own, or was stopped after a failed health check.</summary>
@@ -31,7 +31,7 @@ internal static class TaskEnd
     {
         if (task.Unhealthy)
             return Failed(ended, now)
-                .WithError(UnhealthyReason(task) + (task.Lifeless.Length > 0 ? "" : Suffix(ended.LastLine)));
+                .WithError(UnhealthyReason(task) + (task.LivenessError.Length > 0 ? "" : Suffix(ended.LastLine)));
         if (Interrupted(ended, now) is { } interrupted)
             return interrupted;
         return ended.ExitCode == 0
@@ -46,7 +46,7 @@ internal static class TaskEnd
             : null;
 
     /// <summary>The error for a call that a host or engine shutdown has made impossible.</summary>
-    public static RuntimeException Refusal(TaskErrorKind interruption) =>
+    public static RuntimeException ErrorFor(TaskErrorKind interruption) =>
         new(RuntimeFailure.Rejected, TextOf(interruption)) { Details = TaskError.Of(interruption) };
 
     public static bool IsOomKill(ContainerObservation ended) =>
@@ -65,7 +65,7 @@ internal static class TaskEnd
     };
 
     /// <summary>A permanent runtime error: the task is Rejected before its start, and Failed afterwards.</summary>
-    public static TaskStatus Refused(TaskRecord task, RuntimeException error, DateTimeOffset now) => new()
+    public static TaskStatus OnError(TaskRecord task, RuntimeException error, DateTimeOffset now) => new()
     {
         State = task.Status.State < TaskState.Starting ? TaskState.Rejected : TaskState.Failed,
         Timestamp = now,
@@ -76,7 +76,7 @@ internal static class TaskEnd
     };
 
     /// <summary>Describes the exit of an init container or sidecar.</summary>
-    public static string ExitOf(ContainerObservation ended) => $"exit code {CodeOf(ended)}{Details(ended)}";
+    public static string DescribeExit(ContainerObservation ended) => $"exit code {CodeOf(ended)}{Details(ended)}";
 
     private static TaskStatus Failed(ContainerObservation ended, DateTimeOffset now) =>
         Status(TaskState.Failed, "failed", ended, now);

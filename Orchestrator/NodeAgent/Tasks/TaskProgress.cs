@@ -8,7 +8,7 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>A task and the last observation of its container.</summary>
-public sealed record TaskAndContainer(TaskRecord Task, ContainerFinding Seen);
+public sealed record TaskAndContainer(TaskRecord Task, InspectResult Seen);
 
 /// <summary>Pure functions that apply the outcome of a step to a task's state.</summary>
 public static class TaskProgress
@@ -17,7 +17,7 @@ public static class TaskProgress
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
 
     /// <summary>The maximum retry delay. A later retry time means that the host's clock was set back.</summary>
-    public static TimeSpan LongestPause => Retry.Cap;
+    public static TimeSpan MaxBackoff => Retry.Cap;
 
     /// <summary>Builds the initial state of a new task, or of a task restored after an agent restart.</summary>
     /// <param name="listed">containers with the task's labels; null if no listing is available</param>
@@ -25,15 +25,15 @@ public static class TaskProgress
     public static TaskAndContainer NewView(TaskRecord task, ImmutableArray<ContainerObservation>? listed, bool isFresh)
     {
         if (listed is not { } containers)
-            return new TaskAndContainer(task, ContainerFinding.Unknown);
-        return containers.FirstOrDefault(task.IsOwn) is { } own
+            return new TaskAndContainer(task, InspectResult.Unknown);
+        return containers.FirstOrDefault(task.IsMain) is { } main
             ? new TaskAndContainer(
-                task with { ContainerId = own.ContainerId },
-                isFresh ? ContainerFinding.Of(own) : ContainerFinding.Unknown)
-            : new TaskAndContainer(task, ContainerFinding.Absent);
+                task with { ContainerId = main.ContainerId },
+                isFresh ? InspectResult.Of(main) : InspectResult.Unknown)
+            : new TaskAndContainer(task, InspectResult.Absent);
     }
 
-    public static TaskAndContainer Took(TaskAndContainer view, Step.Report report)
+    public static TaskAndContainer ApplyReport(TaskAndContainer view, Step.Report report)
     {
         Invariant.Require(report.Status.State >= view.Task.Status.State, "an observed state never goes back");
         var task = view.Task.WithStatus(report.Status);
@@ -43,21 +43,21 @@ public static class TaskProgress
             task = task with { LongRequests = report.LongRequests };
         return report.DrainingSince is null
             ? view with { Task = task }
-            : new(task with { DrainingSince = report.DrainingSince }, ContainerFinding.Unknown);
+            : new(task with { DrainingSince = report.DrainingSince }, InspectResult.Unknown);
     }
 
     /// <summary>Applies a probe result. Results are ignored while the task is being stopped as unhealthy.</summary>
-    internal static TaskAndContainer Heard(TaskAndContainer view, ProbeFinding finding)
+    internal static TaskAndContainer ApplyProbe(TaskAndContainer view, ProbeChange change)
     {
         if (view.Task.Unhealthy)
             return view;
-        if (finding.Kind == ServiceOptions.Primary)
-            return view with { Task = view.Task with { IsPrimary = finding.Why.Length == 0 } };
+        if (change.Kind == ServiceOptions.Primary)
+            return view with { Task = view.Task with { IsPrimary = change.Reason.Length == 0 } };
         return view with
         {
-            Task = finding.Kind == ServiceOptions.Readiness
-                ? view.Task with { IsReady = finding.Why.Length == 0, Unready = finding.Why }
-                : view.Task with { Lifeless = finding.Why },
+            Task = change.Kind == ServiceOptions.Readiness
+                ? view.Task with { IsReady = change.Reason.Length == 0, ReadinessError = change.Reason }
+                : view.Task with { LivenessError = change.Reason },
         };
     }
 
@@ -79,17 +79,17 @@ public static class TaskProgress
         if (call is ScanPorts scan)
             return PortDetector.After(view, scan, found?.Listening ?? []);
         if (call is Step.Probe probe)
-            return view.Seen is ContainerFinding.Seen seen
-                ? view with { Seen = seen with { ProbedAt = probe.At, Answers = found is not null } }
+            return view.Seen is InspectResult.Seen seen
+                ? view with { Seen = seen with { ProbedAt = probe.At, IsActive = found is not null } }
                 : view;
         if (call is Step.Drain drain)
             return view with
             {
                 Task = view.Task with { DrainingSince = view.Task.DrainingSince ?? drain.At },
-                Seen = view.Seen is ContainerFinding.Seen running
+                Seen = view.Seen is InspectResult.Seen running
                     ? running with
                     {
-                        ProbedAt = drain.At, Answers = found is not null, Requests = found?.Requests ?? [],
+                        ProbedAt = drain.At, IsActive = found is not null, Requests = found?.Requests ?? [],
                     }
                     : view.Seen,
             };
@@ -104,19 +104,19 @@ public static class TaskProgress
         return call switch
         {
             Step.Prepare or Step.Inspect or Step.Locate => new TaskAndContainer(
-                task with { ContainerId = found?.ContainerId ?? task.ContainerId }, ContainerFinding.Of(found)),
-            Step.Start => new TaskAndContainer(task with { Started = true }, ContainerFinding.Unknown),
-            Step.Stop => new TaskAndContainer(task with { Stopped = true }, ContainerFinding.Unknown),
-            StartMember start => new TaskAndContainer(PodProgress.Started(task, start.Name), ContainerFinding.Unknown),
-            RestartTask => new TaskAndContainer(InPlaceStepper.Restarted(task), ContainerFinding.Unknown),
-            StopSidecar or SuspendTask => new TaskAndContainer(task, ContainerFinding.Unknown),
-            Step.Remove => new TaskAndContainer(task, ContainerFinding.Absent),
+                task with { ContainerId = found?.ContainerId ?? task.ContainerId }, InspectResult.Of(found)),
+            Step.Start => new TaskAndContainer(task with { Started = true }, InspectResult.Unknown),
+            Step.Stop => new TaskAndContainer(task with { Stopped = true }, InspectResult.Unknown),
+            StartMember start => new TaskAndContainer(PodProgress.Started(task, start.Name), InspectResult.Unknown),
+            RestartTask => new TaskAndContainer(InPlaceStepper.Restarted(task), InspectResult.Unknown),
+            StopSidecar or SuspendTask => new TaskAndContainer(task, InspectResult.Unknown),
+            Step.Remove => new TaskAndContainer(task, InspectResult.Absent),
             _ => throw new UnreachableException($"unknown call: {call}"),
         };
     }
 
     /// <summary>The call was cancelled by a change of desired state, so its effect is unknown.</summary>
-    public static TaskAndContainer GiveUp(TaskAndContainer view) => view with { Seen = ContainerFinding.Unknown };
+    public static TaskAndContainer Invalidate(TaskAndContainer view) => view with { Seen = InspectResult.Unknown };
 
     /// <summary>Applies a failed call. Only a rejection counts as the task's failure.</summary>
     public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
@@ -125,12 +125,12 @@ public static class TaskProgress
             // The pod's other containers have to stop first. NotFound is final, although a dead one is still listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
                 when call is Step.Start or StartMember or RestartTask && view.Task.IsPod => new TaskAndContainer(
-                    PodProgress.End(view.Task, TaskEnd.Refused(view.Task, error, moment.Now)),
-                    ContainerFinding.Unknown),
+                    PodProgress.End(view.Task, TaskEnd.OnError(view.Task, error, moment.Now)),
+                    InspectResult.Unknown),
             RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod =>
-                view with { Seen = ContainerFinding.Absent },
+                view with { Seen = InspectResult.Absent },
             RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
-                view with { Task = view.Task.WithStatus(TaskEnd.Refused(view.Task, error, moment.Now)) },
+                view with { Task = view.Task.WithStatus(TaskEnd.OnError(view.Task, error, moment.Now)) },
             _ => Defer(view, call, error, moment),
         };
 
@@ -140,7 +140,7 @@ public static class TaskProgress
         var task = view.Task with
         {
             Failures = failures,
-            RetryAt = moment.Now + Retry.Delay(failures, moment.Chance),
+            RetryAt = moment.Now + Retry.Delay(failures, moment.Random),
         };
         var blocks = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask
             && !task.Dropped;
@@ -149,10 +149,10 @@ public static class TaskProgress
                 ? task with { Status = task.Status.WithError(error.Message) }
                 : task,
             call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask
-                ? ContainerFinding.Unknown
+                ? InspectResult.Unknown
                 : view.Seen);
     }
 }
 
 /// <summary>The time and a random number in [0, 1).</summary>
-public readonly record struct Moment(DateTimeOffset Now, double Chance);
+public readonly record struct Moment(DateTimeOffset Now, double Random);

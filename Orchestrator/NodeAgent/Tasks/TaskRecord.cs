@@ -46,10 +46,10 @@ public sealed record TaskRecord
     [Key(11)] public bool IsReady { get; init; }
 
     /// <summary>Why the readiness probe fails, once the failure is reportable; otherwise empty.</summary>
-    [Key(12)] public string Unready { get; init; } = "";
+    [Key(12)] public string ReadinessError { get; init; } = "";
 
     /// <summary>Why the liveness probe failed; otherwise empty.</summary>
-    [Key(13)] public string Lifeless { get; init; } = "";
+    [Key(13)] public string LivenessError { get; init; } = "";
 
     /// <summary>Why the node must stop the task regardless of its desired state; otherwise empty.</summary>
     [Key(14)] public string Fenced { get; init; } = "";
@@ -92,10 +92,10 @@ public sealed record TaskRecord
     public static TaskRecord New(Assignment assigned) => new()
     {
         Assignment = assigned,
-        Status = assigned.Known.State > TaskState.Assigned
-            ? assigned.Known
-            : assigned.Known with { State = TaskState.Assigned },
-        ContainerId = assigned.Known.Container?.ContainerId ?? "",
+        Status = assigned.StoredStatus.State > TaskState.Assigned
+            ? assigned.StoredStatus
+            : assigned.StoredStatus with { State = TaskState.Assigned },
+        ContainerId = assigned.StoredStatus.Container?.ContainerId ?? "",
     };
 
     /// <summary>A record for a container of this cluster that belongs to no known task.</summary>
@@ -134,7 +134,7 @@ public sealed record TaskRecord
         && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
 
     /// <summary>Lets the task start once its <see cref="Assignment.StartsAfter"/> has ended.</summary>
-    public TaskRecord After(TaskRecord other) =>
+    public TaskRecord AfterPredecessor(TaskRecord other) =>
         Assignment.Desired == TaskState.Ready && Assignment.StartsAfter == other.TaskId
         && other.Status.State.IsTerminal()
             ? this with { Assignment = Assignment with { Desired = TaskState.Running } }
@@ -151,7 +151,7 @@ public sealed record TaskRecord
 
     /// <summary>Carries over the fields that every later status has.</summary>
     public TaskRecord WithStatus(TaskStatus next) =>
-        With(EndsWithHost && next.State == TaskState.Shutdown ? TaskEnd.WithHost(next) : next);
+        With(EndsWithHost && next.State == TaskState.Shutdown ? TaskEnd.OnHostShutdown(next) : next);
 
     private TaskRecord With(TaskStatus next) => this with
     {
@@ -166,7 +166,7 @@ public sealed record TaskRecord
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
-            IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.Serves,
+            IsRestarting = (next.IsRestarting || Status.IsRestarting) && !next.IsServing,
         },
     };
 
@@ -174,12 +174,12 @@ public sealed record TaskRecord
     public TaskRecord Merge(Assignment assigned) => this with
     {
         Assignment = assigned.Desired >= Assignment.Desired ? assigned : assigned with { Desired = Assignment.Desired },
-        Status = assigned.Known.State > Status.State ? assigned.Known : Status,
+        Status = assigned.StoredStatus.State > Status.State ? assigned.StoredStatus : Status,
         Dropped = false,
     };
 
     /// <summary>Whether this is the task's main container, and not a duplicate with the same labels.</summary>
-    public bool IsOwn(ContainerObservation container) =>
+    public bool IsMain(ContainerObservation container) =>
         container.Member.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
 
     /// <summary>Whether this is one of the pod's other containers, and not a duplicate.</summary>
@@ -192,7 +192,7 @@ public sealed record TaskRecord
         .Union(Status.Containers.Select(member => member.ContainerId)).Where(id => id.Length > 0);
 
     /// <summary>A fenced task is stopped before anything is inspected, because an inspection can hang.</summary>
-    public bool MustStopAtOnce() =>
+    public bool MustStopNow() =>
         Fenced.Length > 0 && !Stopped && ContainerId.Length > 0 && !Status.State.IsTerminal();
 
     public bool HasContainer(string id) =>

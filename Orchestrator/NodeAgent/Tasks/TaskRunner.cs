@@ -24,11 +24,11 @@ internal sealed class TaskRunner(
     private DateTimeOffset _inspectedAt;
     private bool _hinted;
 
-    /// <summary>A retry was requested during the current call, so a NotYet failure needs no backoff.</summary>
+    /// <summary>A retry was requested during the current call, so a Pending failure needs no backoff.</summary>
     private bool _retryRequested;
 
     /// <summary>Completes when there is a container, or there will be none. In a pod, it must have started.</summary>
-    public Task Contained => _hasContainer.Task;
+    public Task ContainerCreated => _hasContainer.Task;
 
     public TaskId TaskId { get; } = initial.Task.TaskId;
 
@@ -46,23 +46,23 @@ internal sealed class TaskRunner(
         }
     }
 
-    public void Assign(Assignment assignment) => Command(view => view with { Task = view.Task.Merge(assignment) });
+    public void Assign(Assignment assignment) => ApplyCommand(view => view with { Task = view.Task.Merge(assignment) });
 
-    /// <inheritdoc cref="TaskRecord.After"/>
-    public void StartAfter(TaskRecord other) => Command(view => view with { Task = view.Task.After(other) });
+    /// <inheritdoc cref="TaskRecord.AfterPredecessor"/>
+    public void StartAfter(TaskRecord other) => ApplyCommand(view => view with { Task = view.Task.AfterPredecessor(other) });
 
     /// <summary>Removes a task that the managers have deleted.</summary>
-    public void Drop() => Command(view => view with { Task = view.Task with { Dropped = true } });
+    public void Drop() => ApplyCommand(view => view with { Task = view.Task with { Dropped = true } });
 
     /// <inheritdoc cref="TaskRecord.AtHostShutdown"/>
-    public void EndWithHost() => Command(view => view with { Task = view.Task.AtHostShutdown() });
+    public void EndWithHost() => ApplyCommand(view => view with { Task = view.Task.AtHostShutdown() });
 
     /// <summary>Stops the task immediately, regardless of its desired state.</summary>
-    public void Fence(string reason) => Command(view =>
+    public void Fence(string reason) => ApplyCommand(view =>
         view with { Task = view.Task with { Fenced = reason, RetryAt = null } });
 
     /// <summary>Skips the backoff: the runtime has recovered, or a dependency is now running.</summary>
-    public void Retry() => Command(view =>
+    public void Retry() => ApplyCommand(view =>
     {
         _retryRequested = true;
         return view with { Task = view.Task with { RetryAt = null } };
@@ -72,7 +72,7 @@ internal sealed class TaskRunner(
     public void Report(TaskRecord basedOn, TaskStatus status)
     {
         Update(view => ReferenceEquals(view.Task, basedOn)
-            ? TaskProgress.GiveUp(TaskProgress.Took(view, new Step.Report(status)))
+            ? TaskProgress.Invalidate(TaskProgress.ApplyReport(view, new Step.Report(status)))
             : view);
         _signal.Set();
     }
@@ -101,7 +101,7 @@ internal sealed class TaskRunner(
         while (true)
         {
             var view = View;
-            await prober.FollowAsync(view);
+            await prober.SyncAsync(view);
             await sidecars.FollowAsync(view);
             switch (TaskStepper.Next(view.Task, view.Seen, agent.Now))
             {
@@ -110,7 +110,7 @@ internal sealed class TaskRunner(
                 case Step.Report report:
                     if (MustSaveBefore(report, view.Task))
                         events.SaveNow();
-                    Update(now => ReferenceEquals(now, view) ? TaskProgress.Took(now, report) : now);
+                    Update(now => ReferenceEquals(now, view) ? TaskProgress.ApplyReport(now, report) : now);
                     break;
                 case Step.Call call:
                     await CallAsync(call, ct);
@@ -126,15 +126,15 @@ internal sealed class TaskRunner(
         }
     }
 
-    private void OnProbeResult(ProbeFinding finding)
+    private void OnProbeResult(ProbeChange change)
     {
-        Update(view => TaskProgress.Heard(view, finding));
+        Update(view => TaskProgress.ApplyProbe(view, change));
         _signal.Set();
     }
 
-    private void OnProbeResult(string sidecar, ProbeFinding finding)
+    private void OnProbeResult(string sidecar, ProbeChange change)
     {
-        Update(view => PodProgress.Heard(view, sidecar, finding));
+        Update(view => PodProgress.Probed(view, sidecar, change));
         _signal.Set();
     }
 
@@ -152,25 +152,25 @@ internal sealed class TaskRunner(
             }
             if (call is Step.Start or StartMember { IsRestart: false } or RestartTask
                 && ReasonToWait(task.Assignment) is { } reason)
-                throw new RuntimeException(RuntimeFailure.NotYet, reason);
+                throw new RuntimeException(RuntimeFailure.Pending, reason);
             // The next daemon must know why the container stopped or started, even if no manager is reachable.
             if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
                 events.SaveNow();
             if (call is RestartTask)
                 await BeforeRestart(task, abort.Token);
-            var found = await calls.MakeAsync(task, call, abort.Token);
+            var found = await calls.ExecuteAsync(task, call, abort.Token);
             Update(view => TaskProgress.Succeed(view, call, found));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            Update(TaskProgress.GiveUp);
+            Update(TaskProgress.Invalidate);
         }
         catch (RuntimeException e)
         {
             Update(view =>
             {
                 var failed = TaskProgress.Fail(view, call, e, agent.Moment);
-                return _retryRequested && e.Failure == RuntimeFailure.NotYet
+                return _retryRequested && e.Failure == RuntimeFailure.Pending
                     ? failed with { Task = failed.Task with { RetryAt = null } }
                     : failed;
             });
@@ -221,7 +221,7 @@ internal sealed class TaskRunner(
         {
             lock (_lock)
                 _hinted = false;
-            Update(TaskProgress.GiveUp);
+            Update(TaskProgress.Invalidate);
             return;
         }
         if (hinted && (until is null || until > _inspectedAt + Debounce))
@@ -232,7 +232,7 @@ internal sealed class TaskRunner(
             await _signal.WaitAsync(until.Value - now, ct);
     }
 
-    private void Command(Func<TaskAndContainer, TaskAndContainer> change)
+    private void ApplyCommand(Func<TaskAndContainer, TaskAndContainer> change)
     {
         lock (_lock)
         {
@@ -247,7 +247,7 @@ internal sealed class TaskRunner(
     private void EndWaits()
     {
         var hasContainer = _view.Task.IsPod
-            ? _view.Seen is ContainerFinding.Seen { Container.State: not ContainerState.Created }
+            ? _view.Seen is InspectResult.Seen { Container.State: not ContainerState.Created }
             : _view.Task.ContainerId.Length > 0;
         if (hasContainer || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
             _hasContainer.TrySetResult();
@@ -257,7 +257,7 @@ internal sealed class TaskRunner(
         // A queued start could otherwise happen after a replacement is already running on another node.
         if (isOver)
             _starting?.CancelSoon();
-        if (_view.Task.MustStopAtOnce())
+        if (_view.Task.MustStopNow())
             _delayingFence?.CancelSoon();
     }
 

@@ -42,7 +42,7 @@ internal sealed class TaskSeeds(AgentContext agent)
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 throw new RuntimeException(RuntimeFailure.Rejected,
-                    $"cannot put the uploaded files into volume {EngineNames.Plain(mount.Source)}: {e.Message}", e);
+                    $"cannot put the uploaded files into volume {EngineNames.DisplayName(mount.Source)}: {e.Message}", e);
             }
         }
         return blocked.Count == 0
@@ -53,7 +53,7 @@ internal sealed class TaskSeeds(AgentContext agent)
 
     private async Task<bool> TryApplyAsync(VolumeSeed seed, FileReference secret, CancellationToken ct)
     {
-        var (user, group) = (TaskFileStore.Number(secret.User), TaskFileStore.Number(secret.Group));
+        var (user, group) = (TaskFileStore.ParseId(secret.User), TaskFileStore.ParseId(secret.Group));
         for (var attempt = 1; !await Task.Run(() => seed.Apply(user, group), ct); attempt++)
         {
             if (attempt == Attempts)
@@ -69,7 +69,7 @@ internal sealed class TaskSeeds(AgentContext agent)
     {
         var volume = new VolumeReference
         {
-            Name = EngineNames.Plain(mount.Source), EngineName = mount.Source, Generation = long.MaxValue,
+            Name = EngineNames.DisplayName(mount.Source), EngineName = mount.Source, Generation = long.MaxValue,
         };
         if (agent.Runtime is not IVolumeRuntime runtime || await runtime.LocateVolumeAsync(volume, ct) is not { } path)
             throw new IOException("the volume does not exist");

@@ -27,7 +27,7 @@ public static class TaskStepper
     private static readonly TimeSpan UnreadTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Time for all nodes to learn that a task takes no new connections. A tenth usually suffices.</summary>
-    public static TimeSpan RotationLimit { get; } = TimeSpan.FromSeconds(2);
+    public static TimeSpan PropagationDelay { get; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The interval between checks for listening ports or open connections.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -38,19 +38,19 @@ public static class TaskStepper
     /// <summary>The interval between checks for long requests through a proxy.</summary>
     private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(250);
 
-    public static Step Next(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
+    public static Step Next(TaskRecord task, InspectResult seen, DateTimeOffset now)
     {
         var step = Decide(task, seen, now);
         if (InPlaceStepper.Decide(task, seen, step, now) is { } inPlace)
             step = inPlace;
         else if (task.IsPod)
             step = PodStepper.Decide(task, seen, step, now);
-        return step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.LongestPause
+        return step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.MaxBackoff
             ? new Step.Wait(retry)
             : step;
     }
 
-    private static Step Decide(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
+    private static Step Decide(TaskRecord task, InspectResult seen, DateTimeOffset now)
     {
         if (task.Dropped)
             return CleanUp(task, seen);
@@ -64,42 +64,42 @@ public static class TaskStepper
     }
 
     /// <summary>The task was deleted: stop its container gracefully, then remove it.</summary>
-    private static Step CleanUp(TaskRecord task, ContainerFinding seen) => seen switch
+    private static Step CleanUp(TaskRecord task, InspectResult seen) => seen switch
     {
-        ContainerFinding.None => new Step.Forget(),
-        ContainerFinding.NotLooked when task.ContainerId.Length == 0 => new Step.Locate(),
-        ContainerFinding.NotLooked when !task.Stopped && !task.Status.State.IsTerminal() => Stop(task),
-        ContainerFinding.Seen { Container.State: ContainerState.Running } when !task.Stopped => Stop(task),
+        InspectResult.None => new Step.Forget(),
+        InspectResult.NotInspected when task.ContainerId.Length == 0 => new Step.Locate(),
+        InspectResult.NotInspected when !task.Stopped && !task.Status.State.IsTerminal() => Stop(task),
+        InspectResult.Seen { Container.State: ContainerState.Running } when !task.Stopped => Stop(task),
         _ => new Step.Remove(task.ContainerId),
     };
 
     /// <summary>A terminal task keeps its container for the logs, but the container must not run.</summary>
-    private static Step StayStopped(TaskRecord task, ContainerFinding seen) => seen switch
+    private static Step StayStopped(TaskRecord task, InspectResult seen) => seen switch
     {
-        ContainerFinding.Seen { Container.State: ContainerState.Running } => Stop(task),
-        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => Inspect(task), // a user may have started it
+        InspectResult.Seen { Container.State: ContainerState.Running } => Stop(task),
+        InspectResult.NotInspected when task.ContainerId.Length > 0 => Inspect(task), // a user may have started it
         _ => new Step.Wait(null),
     };
 
-    private static Step ShutDown(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    private static Step ShutDown(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.NotLooked when task.ContainerId.Length > 0 =>
+        InspectResult.NotInspected when task.ContainerId.Length > 0 =>
             task.Stopped || MayDrain(task, now) ? Inspect(task) : Stop(task),
-        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Inspect(task),
-        ContainerFinding.Seen { Container.State: ContainerState.Running } running =>
+        InspectResult.NotInspected when task.Status.State >= TaskState.Preparing => Inspect(task),
+        InspectResult.Seen { Container.State: ContainerState.Running } running =>
             Drain(task, running, now) ?? Stop(task),
-        ContainerFinding.Seen { Container: var container } => new Step.Report(TaskEnd.OnRequest(container, now)),
-        _ => new Step.Report(TaskEnd.OnRequest(null, now)),
+        InspectResult.Seen { Container: var container } => new Step.Report(TaskEnd.OnShutdown(container, now)),
+        _ => new Step.Report(TaskEnd.OnShutdown(null, now)),
     };
 
     /// <summary>Stops without draining, because a replacement may start soon.</summary>
-    private static Step Fence(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    private static Step Fence(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => task.Stopped ? Inspect(task) : Stop(task),
-        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Inspect(task),
-        ContainerFinding.Seen { Container.State: ContainerState.Running } => Stop(task),
-        ContainerFinding.Seen { Container: var container } => new Step.Report(TaskEnd.OfFenced(task, container, now)),
-        _ => new Step.Report(TaskEnd.OfFenced(task, null, now)),
+        InspectResult.NotInspected when task.ContainerId.Length > 0 => task.Stopped ? Inspect(task) : Stop(task),
+        InspectResult.NotInspected when task.Status.State >= TaskState.Preparing => Inspect(task),
+        InspectResult.Seen { Container.State: ContainerState.Running } => Stop(task),
+        InspectResult.Seen { Container: var container } => new Step.Report(TaskEnd.OnFenced(task, container, now)),
+        _ => new Step.Report(TaskEnd.OnFenced(task, null, now)),
     };
 
     /// <summary>
@@ -107,7 +107,7 @@ public static class TaskStepper
     /// already stopped new connections. Proxied requests get the stop grace period.
     /// </summary>
     /// <returns>null when it may stop</returns>
-    internal static Step? Drain(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    internal static Step? Drain(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         if (seen.Container.Pid == 0 || !MayDrain(task, now))
             return null;
@@ -122,7 +122,7 @@ public static class TaskStepper
         };
         if (task.DrainingSince is null || seen.ProbedAt is not { } probedAt)
             return drain;
-        if (!seen.Answers)
+        if (!seen.IsActive)
             return null;
         var next = probedAt + (drain.OnlyProxied ? RequestInterval : PollInterval);
         return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
@@ -132,11 +132,11 @@ public static class TaskStepper
         task is { Stopped: false, Unhealthy: false, Status.State: TaskState.Running }
         && LocalPorts.HasOverlayAddress(task.Assignment)
         && (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest
-            || (now >= since && now < since + LongestDrain(task)));
+            || (now >= since && now < since + MaxDrain(task)));
 
-    private static TimeSpan LongestDrain(TaskRecord task) => task.Grace > UnreadTimeout ? task.Grace : UnreadTimeout;
+    private static TimeSpan MaxDrain(TaskRecord task) => task.Grace > UnreadTimeout ? task.Grace : UnreadTimeout;
 
-    private static Step Advance(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => task.Status.State switch
+    private static Step Advance(TaskRecord task, InspectResult seen, DateTimeOffset now) => task.Status.State switch
     {
         < TaskState.Accepted => Report(task, TaskState.Accepted, "accepted", now),
         TaskState.Accepted => Report(task, TaskState.Preparing, "preparing", now),
@@ -147,47 +147,47 @@ public static class TaskStepper
         _ => throw new UnreachableException($"a task in state {task.Status.State} does not advance"),
     };
 
-    private static Step Prepare(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    private static Step Prepare(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.None => new Step.Prepare(),
-        ContainerFinding.Seen => Report(task, TaskState.Ready, "prepared", now),
+        InspectResult.None => new Step.Prepare(),
+        InspectResult.Seen => Report(task, TaskState.Ready, "prepared", now),
         _ => Inspect(task),
     };
 
     /// <summary>Replacements are prepared before they may start.</summary>
-    private static Step AwaitStart(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    private static Step AwaitStart(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
-        ContainerFinding.NotLooked => Inspect(task),
-        ContainerFinding.Seen { Container.State: ContainerState.Created }
+        InspectResult.None => new Step.Report(TaskEnd.Vanished(task, now)),
+        InspectResult.NotInspected => Inspect(task),
+        InspectResult.Seen { Container.State: ContainerState.Created }
             when task.Assignment.Desired <= TaskState.Ready =>
             new Step.Wait(null),
         _ => Report(task, TaskState.Starting, "starting", now),
     };
 
-    private static Step Start(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    private static Step Start(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.Seen { Container: { State: ContainerState.Created } created } when task.Started =>
+        InspectResult.Seen { Container: { State: ContainerState.Created } created } when task.Started =>
             new Step.Report(TaskEnd.NotStarted(created, now)),
-        ContainerFinding.Seen { Container.State: ContainerState.Created } =>
+        InspectResult.Seen { Container.State: ContainerState.Created } =>
             task.Assignment.Desired > TaskState.Ready ? new Step.Start(task.ContainerId) : new Step.Wait(null),
         _ => Run(task, seen, now),
     };
 
-    private static Step Run(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    private static Step Run(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
-        ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
-        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
+        InspectResult.None => new Step.Report(TaskEnd.Vanished(task, now)),
+        InspectResult.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
+        InspectResult.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
         _ => Inspect(task),
     };
 
     /// <summary>A running container counts as starting until it is healthy, ready and listening.</summary>
-    private static Step Run(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    private static Step Run(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
-        if (task.Unhealthy || task.Lifeless.Length > 0 || running.Health == ContainerHealth.Unhealthy)
-            return LeaveRotation(task, now) ?? Stop(task) with { Unhealthy = true };
+        if (task.Unhealthy || task.LivenessError.Length > 0 || running.Health == ContainerHealth.Unhealthy)
+            return LeaveLoadBalancing(task, now) ?? Stop(task) with { Unhealthy = true };
         if (running is { Pid: 0, StartedAt: null } && NeedsDetails(task))
             return Inspect(task);
         var portProbe = PortProbe(task, seen, now);
@@ -226,7 +226,7 @@ public static class TaskStepper
     }
 
     private static TaskStatus StatusOf(
-        TaskRecord task, ContainerFinding.Seen seen, TaskState state, string message, Step.Probe? portProbe,
+        TaskRecord task, InspectResult.Seen seen, TaskState state, string message, Step.Probe? portProbe,
         DateTimeOffset now)
     {
         var (running, known) = (seen.Container, task.Status);
@@ -264,8 +264,8 @@ public static class TaskStepper
 
     private static string ReadinessError(TaskRecord task, Step.Probe? probe)
     {
-        if (task.Unready.Length > 0)
-            return $"not ready: {task.Unready}";
+        if (task.ReadinessError.Length > 0)
+            return $"not ready: {task.ReadinessError}";
         return probe is not null && probe.At - StartOf(task, probe.Container) >= ListenTimeout
             ? $"not ready: the task does not listen on port {string.Join(", ", probe.Ports)}, or only on localhost"
             : "";
@@ -273,14 +273,14 @@ public static class TaskStepper
 
     /// <summary>Reports an error and waits for the load balancers to stop sending new connections.</summary>
     /// <returns>null when it may stop</returns>
-    private static Step? LeaveRotation(TaskRecord task, DateTimeOffset now)
+    private static Step? LeaveLoadBalancing(TaskRecord task, DateTimeOffset now)
     {
         var (current, reason) = (task.Status, TaskEnd.UnhealthyReason(task));
         if (task.Unhealthy || !LocalPorts.MayServe(task))
             return null;
         if (current.Error != reason)
             return new Step.Report(current.WithError(reason) with { IsPrimary = false, Timestamp = now });
-        var end = current.Timestamp + RotationLimit;
+        var end = current.Timestamp + PropagationDelay;
         return now >= current.Timestamp && now < end ? new Step.Wait(end) : null;
     }
 
@@ -289,11 +289,11 @@ public static class TaskStepper
     /// readiness probe replaces it, except with a minimum ready time (a trial) or before a database dump is loaded.
     /// </summary>
     /// <returns>null when there is nothing to wait for</returns>
-    private static Step.Probe? PortProbe(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    private static Step.Probe? PortProbe(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
         var age = now - StartOf(task, running);
-        if (seen.Answers || running.Pid == 0 || running.Health == ContainerHealth.Starting)
+        if (seen.IsActive || running.Pid == 0 || running.Health == ContainerHealth.Starting)
             return null;
         if (!task.IsStarting || age < TimeSpan.Zero || (HasReadyProbe(task) && !task.IsReady))
             return null;
@@ -437,25 +437,25 @@ public abstract record Step
 }
 
 /// <summary>The last observation of a task's container: not inspected, absent, or seen.</summary>
-public abstract record ContainerFinding
+public abstract record InspectResult
 {
-    private ContainerFinding()
+    private InspectResult()
     {
     }
 
     /// <summary>The container has not been inspected since it may have changed.</summary>
-    public static ContainerFinding Unknown { get; } = new NotLooked();
+    public static InspectResult Unknown { get; } = new NotInspected();
 
-    public static ContainerFinding Absent { get; } = new None();
+    public static InspectResult Absent { get; } = new None();
 
     /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
     public ImmutableArray<ContainerObservation>? Members { get; init; }
 
     /// <summary>The main container or another container of the pod is running.</summary>
-    public bool AnyRuns => this is Seen { Container.State: ContainerState.Running }
+    public bool AnyRunning => this is Seen { Container.State: ContainerState.Running }
         || (Members is { } members && members.Any(member => member.State == ContainerState.Running));
 
-    public static ContainerFinding Of(ContainerObservation? container) =>
+    public static InspectResult Of(ContainerObservation? container) =>
         container is null ? Absent : new Seen(container);
 
     /// <param name="listed">a possibly stale list entry; a difference calls for an inspection</param>
@@ -469,19 +469,19 @@ public abstract record ContainerFinding
         _ => false, // the runner inspects it anyway
     };
 
-    public sealed record Seen(ContainerObservation Container) : ContainerFinding
+    public sealed record Seen(ContainerObservation Container) : InspectResult
     {
-        /// <summary>When <see cref="Answers"/> was last determined; null if never.</summary>
+        /// <summary>When <see cref="IsActive"/> was last determined; null if never.</summary>
         public DateTimeOffset? ProbedAt { get; init; }
 
         /// <summary>The container is listening or, while it drains, still has connections.</summary>
-        public bool Answers { get; init; }
+        public bool IsActive { get; init; }
 
         /// <summary>The peers of the proxied requests that the last <see cref="Step.Drain"/> has found.</summary>
         public ImmutableArray<string> Requests { get; init; } = [];
     }
 
-    public sealed record NotLooked : ContainerFinding;
+    public sealed record NotInspected : InspectResult;
 
-    public sealed record None : ContainerFinding;
+    public sealed record None : InspectResult;
 }

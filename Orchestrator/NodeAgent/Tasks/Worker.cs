@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Runs the assigned tasks, with one runner per task, runtime events and a periodic full resync.</summary>
 internal sealed partial class Worker(
-    AgentContext agent, RunnerTable runners, StatusOutbox outbox, ContainerDirectory directory) : IDisposable
+    AgentContext agent, RunnerTable runners, StatusOutbox outbox, ContainerLister lister) : IDisposable
 {
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -18,7 +18,7 @@ internal sealed partial class Worker(
 
     private static readonly TimeSpan ReceiptTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Doubles _duplicates = new(agent);
+    private readonly DuplicateStopper _duplicates = new(agent);
     private readonly Signal _sweep = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Worker");
     private bool _isSynced;
@@ -31,14 +31,14 @@ internal sealed partial class Worker(
     {
         try
         {
-            var found = await Timed.RunAsync(directory.ListAsync, RestoreTimeout, agent.Clock, ct);
+            var found = await Timed.RunAsync(lister.ListAsync, RestoreTimeout, agent.Clock, ct);
             runners.Restore(tasks, found);
             LogRestored(tasks.Length, found.Count);
         }
         catch (RuntimeException e)
         {
             runners.Restore(tasks, null);
-            LogNoList(e);
+            LogListFailed(e);
         }
     }
 
@@ -60,14 +60,14 @@ internal sealed partial class Worker(
         foreach (var assigned in set.Put)
         {
             var task = runners.Assign(assigned);
-            if (task.NeedsReport(assigned.Known, set.Complete))
+            if (task.NeedsReport(assigned.StoredStatus, set.Complete))
                 outbox.Put(task.TaskId, task.Status);
         }
         foreach (var task in set.Complete ? NotIn(set) : set.Removed)
             Drop(task);
         if (!set.Complete)
             return;
-        agent.Files.KeepOnly(runners.All().Select(runner => runner.TaskId));
+        agent.Files.RemoveAllExcept(runners.All().Select(runner => runner.TaskId));
         Volatile.Write(ref _isSynced, true);
         _sweep.Set();
     }
@@ -75,11 +75,11 @@ internal sealed partial class Worker(
     /// <summary>Stores received secrets and configs, and resumes the tasks that wait for them.</summary>
     public void Apply(TaskFileSet set)
     {
-        agent.Files.Take(set);
+        agent.Files.Apply(set);
         foreach (var value in set.Provided)
             if (runners.Find(value.TaskId) is { View.Task.Status.State: < TaskState.Ready } waiting)
             {
-                agent.Files.Take(value);
+                agent.Files.Apply(value);
                 waiting.Retry();
             }
         if (set.Put.IsEmpty)
@@ -88,13 +88,13 @@ internal sealed partial class Worker(
             runner.Retry();
 
         static bool IsWaiting(TaskRecord task) => task is { Status.State: TaskState.Preparing, RetryAt: not null }
-            && task.Assignment.Template.NamesFiles();
+            && task.Assignment.Template.UsesFiles();
     }
 
     /// <summary>Renews service account tokens, and resumes the tasks that wait for their first one.</summary>
     public void Apply(TaskTokenSet set)
     {
-        if (agent.Files.Take(set) is { } failure)
+        if (agent.Files.Apply(set) is { } failure)
             LogTokenNotRenewed(failure);
         foreach (var task in set.Tokens.Keys)
             if (runners.Find(new TaskId(task)) is { View.Task.Status.State: TaskState.Preparing } runner)
@@ -108,9 +108,9 @@ internal sealed partial class Worker(
             outage.Apply(engine, runners, agent.Now);
     }
 
-    /// <summary>Reports that this node's tasks take no new connections, until <see cref="Stay"/>.</summary>
+    /// <summary>Reports that this node's tasks take no new connections, until <see cref="RejoinLoadBalancing"/>.</summary>
     /// <returns>false if no task here receives connections</returns>
-    public bool LeaveRotation(string reason)
+    public bool LeaveLoadBalancing(string reason)
     {
         outbox.ErrorOverride = reason;
         var serving = runners.Records().Where(LocalPorts.MayServe).ToArray();
@@ -120,7 +120,7 @@ internal sealed partial class Worker(
     }
 
     /// <summary>Clears the error override. The next session reports the actual task statuses.</summary>
-    public void Stay() => outbox.ErrorOverride = "";
+    public void RejoinLoadBalancing() => outbox.ErrorOverride = "";
 
     /// <summary>Stops and removes every task; completes when nothing is left.</summary>
     /// <exception cref="RuntimeException">the runtime does not respond; the tasks stop when it recovers</exception>
@@ -131,7 +131,7 @@ internal sealed partial class Worker(
             Drop(runner.TaskId);
         try
         {
-            while (await directory.ListAsync(ct) is { Count: > 0 } remaining)
+            while (await lister.ListAsync(ct) is { Count: > 0 } remaining)
             {
                 Reconcile(remaining);
                 await runners.WhenEmptyAsync(ct);
@@ -147,7 +147,7 @@ internal sealed partial class Worker(
     }
 
     /// <summary>Stops every task within its grace period, and waits for the managers to acknowledge that.</summary>
-    public async Task EndWithHostAsync(CancellationToken ct)
+    public async Task StopForShutdownAsync(CancellationToken ct)
     {
         while (true)
         {
@@ -186,7 +186,7 @@ internal sealed partial class Worker(
     private void Drop(TaskId task)
     {
         runners.Find(task)?.Drop();
-        outbox.Forget(task);
+        outbox.Remove(task);
     }
 
     private async Task WatchAsync(CancellationToken ct)
@@ -226,7 +226,7 @@ internal sealed partial class Worker(
             {
                 // Read first: only then has the comparison given every remaining container a runner.
                 var isSynced = Volatile.Read(ref _isSynced);
-                Reconcile(await directory.ListAsync(ct));
+                Reconcile(await lister.ListAsync(ct));
                 if (isSynced)
                     await runners.Scratch.DeleteUnknownAsync(task => runners.Find(task) is not null, ct);
             }
@@ -248,13 +248,13 @@ internal sealed partial class Worker(
         {
             var (task, seen) = runner.View;
             var byOwnership = containers[runner.TaskId]
-                .ToLookup(container => task.IsOwn(container) || task.HasMember(container));
+                .ToLookup(container => task.IsMain(container) || task.HasMember(container));
             if (NeedsInspection(task, seen, byOwnership[true]))
                 runner.Hint();
             duplicates.AddRange(byOwnership[false].Where(container => container.State == ContainerState.Running)
                 .Select(container => new DuplicateContainer(task, container.ContainerId)));
         }
-        _duplicates.Take(duplicates.DrainToImmutable());
+        _duplicates.Update(duplicates.DrainToImmutable());
         if (!Volatile.Read(ref _isSynced))
             return;
         foreach (var container in listed.Where(container => runners.Find(container.TaskId) is null))
@@ -264,11 +264,11 @@ internal sealed partial class Worker(
         }
     }
 
-    private static bool NeedsInspection(TaskRecord task, ContainerFinding seen, IEnumerable<ContainerObservation> own)
+    private static bool NeedsInspection(TaskRecord task, InspectResult seen, IEnumerable<ContainerObservation> listed)
     {
         if (!task.IsPod)
-            return seen.DiffersFrom(own.FirstOrDefault());
-        return !task.Status.State.IsTerminal() || own.Any(container => container.State == ContainerState.Running);
+            return seen.DiffersFrom(listed.FirstOrDefault());
+        return !task.Status.State.IsTerminal() || listed.Any(container => container.State == ContainerState.Running);
     }
 
     [LoggerMessage(Level = LogLevel.Information,
@@ -279,7 +279,7 @@ internal sealed partial class Worker(
     private partial void LogTokenNotRenewed(Exception e);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "cannot list the runtime's containers yet")]
-    private partial void LogNoList(Exception e);
+    private partial void LogListFailed(Exception e);
 
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "task {Task} is still on this node after {Failures} failed attempts; the next step is {Step}")]

@@ -17,10 +17,10 @@ internal sealed class RequestMeter(string directory, TimeProvider time)
     public async Task<ImmutableArray<RequestSample>?> SampleAsync(CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(ReadTimeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            var reports = await _control.SendAsync(new ProxyRequest { WantsLoad = true }, limit.Token);
+            var reports = await _control.SendAsync(new ProxyRequest { WantsLoad = true }, linked.Token);
             return _arrivals.Add(reports, time.GetElapsedTime(_started));
         }
         catch (Exception e) when (!ct.IsCancellationRequested && e is OperationCanceledException or IOException

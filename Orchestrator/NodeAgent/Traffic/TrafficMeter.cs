@@ -50,15 +50,15 @@ public sealed class TrafficMeter(string directory, TimeProvider time) : IDisposa
     private async Task<T> ReadAsync<T>(Func<T> result, Func<string, T> failure, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(ReadTimeout, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
             // Readings must be added in order: an older one would look like a counter reset.
-            await _readLock.WaitAsync(limit.Token);
+            await _readLock.WaitAsync(linked.Token);
             try
             {
-                var reports = await _control.SendAsync(new ProxyRequest { WantsTraffic = true }, limit.Token);
-                _totals.Add(reports, await ReadNamesAsync(limit.Token), time.GetElapsedTime(_started));
+                var reports = await _control.SendAsync(new ProxyRequest { WantsTraffic = true }, linked.Token);
+                _totals.Add(reports, await ReadNamesAsync(linked.Token), time.GetElapsedTime(_started));
                 return result();
             }
             finally

@@ -8,7 +8,7 @@ internal sealed class MemoryMonitor(FreeSpaceThreshold threshold)
 
     private static readonly TimeSpan RecoveryTime = TimeSpan.FromSeconds(30);
 
-    private TimeSpan _lastShort;
+    private TimeSpan _lastLowAt;
 
     /// <summary>Empty without pressure. It has no measurement, because each change goes into the Raft log.</summary>
     public string Pressure { get; private set; } = "";
@@ -21,8 +21,8 @@ internal sealed class MemoryMonitor(FreeSpaceThreshold threshold)
         if (availableBytes < minimum)
             Pressure = $"available memory fell below {Amounts.OfBytes(minimum)}";
         if (availableBytes < minimum * RecoveryFactor)
-            _lastShort = now;
-        else if (now - _lastShort >= RecoveryTime)
+            _lastLowAt = now;
+        else if (now - _lastLowAt >= RecoveryTime)
             Pressure = "";
         return Math.Max(0, minimum - availableBytes);
     }

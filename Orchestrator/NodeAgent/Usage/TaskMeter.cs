@@ -8,26 +8,26 @@ namespace Orchestrator.NodeAgent.Usage;
 internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
 {
     /// <summary>The overall timeout, however slow the runtime is.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
     /// <returns>sorted by task name, without the tasks that could not be read in time</returns>
-    public async Task<ImmutableArray<TaskUse>> ReadAsync(CancellationToken ct)
+    public async Task<ImmutableArray<TaskResourceUsage>> ReadAsync(CancellationToken ct)
     {
-        var found = new ConcurrentBag<TaskUse>();
-        using var timer = new CancellationTokenSource(Limit, agent.Clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        var found = new ConcurrentBag<TaskResourceUsage>();
+        using var timer = new CancellationTokenSource(ReadTimeout, agent.Clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var running = runners.Records()
             .Where(task => task is { Status.State: TaskState.Running, ContainerId.Length: > 0 });
         var options = new ParallelOptions
         {
-            MaxDegreeOfParallelism = agent.Options.Parallelism, CancellationToken = either.Token,
+            MaxDegreeOfParallelism = agent.Options.Parallelism, CancellationToken = linked.Token,
         };
         try
         {
             await System.Threading.Tasks.Parallel.ForEachAsync(running, options, async (task, token) =>
             {
                 if (await TryReadAsync(task, token) is { } stats)
-                    found.Add(new TaskUse(
+                    found.Add(new TaskResourceUsage(
                         task.TaskId, task.Assignment.ServiceName, task.Assignment.TaskName, stats)
                     {
                         Namespace = task.Assignment.Namespace,

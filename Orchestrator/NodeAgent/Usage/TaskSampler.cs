@@ -13,7 +13,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
     internal const int RuntimeReadsPerSecond = 5;
 
     /// <summary>The timeout of all runtime calls of a round: a hung engine must not delay the other samples.</summary>
-    internal static readonly TimeSpan RuntimeLimit = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan RuntimeTimeout = TimeSpan.FromSeconds(1);
 
     private const int ConcurrentCalls = 4;
 
@@ -39,12 +39,12 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
 
     private void Track(TaskRecord[] running)
     {
-        var wanted = running.SelectMany(task => SidecarsOf(task).Append(task.ContainerId).Append(NetworkOwnerOf(task)))
+        var ids = running.SelectMany(task => SidecarsOf(task).Append(task.ContainerId).Append(NetworkOwnerOf(task)))
             .ToHashSet(StringComparer.Ordinal);
         foreach (var id in _containers.Keys)
-            if (!wanted.Contains(id))
+            if (!ids.Contains(id))
                 _containers.Remove(id);
-        foreach (var id in wanted)
+        foreach (var id in ids)
             if (!_containers.ContainsKey(id))
                 _containers.Add(id, new Tracked());
     }
@@ -57,13 +57,13 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
             return;
         var reads = waiting.Where(pair => pair.Value.IsHidden)
             .Take((int)Math.Ceiling(period.TotalSeconds * RuntimeReadsPerSecond));
-        using var timer = new CancellationTokenSource(RuntimeLimit, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var timer = new CancellationTokenSource(RuntimeTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
             await Parallel.ForEachAsync(
                 waiting.Where(pair => !pair.Value.IsHidden).Concat(reads).OrderBy(pair => pair.Value.CalledAt),
-                new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = limit.Token },
+                new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = linked.Token },
                 (pair, token) => CallAsync(pair.Key, pair.Value, token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)

@@ -24,7 +24,7 @@ internal sealed partial class UsageSampler
     private readonly long _started;
     private volatile UsageReport? _latest;
     private long _periodTicks;
-    private string _announced = "";
+    private string _reported = "";
     private string _lastError = "";
 
     public UsageSampler(AgentContext agent, Func<IEnumerable<TaskRecord>> records)
@@ -66,7 +66,7 @@ internal sealed partial class UsageSampler
             if (requested == TimeSpan.Zero)
             {
                 period = requested;
-                Announce("");
+                ReportPressure("");
                 await _periodChanged.WaitAsync(ct);
             }
             else if (requested == period && Now < due)
@@ -121,15 +121,15 @@ internal sealed partial class UsageSampler
         var used = host.TotalBytes - host.AvailableBytes;
         _hostRates.Add(new ContainerStats(host.CpuNanoseconds, used, 0, 0) { Network = host.Network }, Now);
         var shortage = _memory.Observe(host.TotalBytes, host.AvailableBytes, Now);
-        Announce(_memory.Pressure);
+        ReportPressure(_memory.Pressure);
         return shortage;
     }
 
-    private void Announce(string pressure)
+    private void ReportPressure(string pressure)
     {
-        if (pressure == _announced)
+        if (pressure == _reported)
             return;
-        _announced = pressure;
+        _reported = pressure;
         if (pressure.Length > 0)
             LogPressure(pressure);
         else

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Volumes;
 /// <summary>Finds the <see cref="TaskStatus.ImageVolumes"/> of a task's main container and sidecars. Pure.</summary>
 internal static class UncoveredVolumes
 {
-    public static ImmutableArray<string> Of(TaskRecord task, ContainerFinding.Seen seen)
+    public static ImmutableArray<string> Of(TaskRecord task, InspectResult.Seen seen)
     {
         if (!task.IsPod && seen.Container.AnonymousVolumes.IsEmpty)
             return [];

@@ -16,7 +16,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
     private readonly Signal _identitiesDue = new(agent.Clock);
     private volatile VolumeRemovalSet _requests = new();
 
-    public void Take(VolumeRemovalSet requests)
+    public void Apply(VolumeRemovalSet requests)
     {
         _requests = requests;
         _requested.Set();
@@ -68,14 +68,14 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
             foreach (var update in _requests.Identities)
                 hasChanged |= await TryStoreAsync(runtime, update, ct);
             if (hasChanged)
-                monitor.Suspect();
+                monitor.RequestRefresh();
         }
     }
 
     private void VolumesChanged()
     {
         _identitiesDue.Set();
-        monitor.Suspect();
+        monitor.RequestRefresh();
     }
 
     private async Task<bool> TryStoreAsync(IVolumeRuntime runtime, VolumeIdentityUpdate update, CancellationToken ct)

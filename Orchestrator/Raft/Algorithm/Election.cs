@@ -20,20 +20,20 @@ internal sealed class Election(RaftState state)
     /// <summary>A single voter need not wait for the election timeout.</summary>
     private bool IsAlone => state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
 
-    private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.Silent >= 2 * state.Options.HeartbeatTicks;
+    private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.SilentTicks >= 2 * state.Options.HeartbeatTicks;
 
     /// <summary>There is an active leader, so a vote request would only be disruptive.</summary>
-    public bool IsLed => state.Role == RaftRole.Leader || (!state.Leader.IsNone && state.Timer.IsFresh);
+    public bool HasLeader => state.Role == RaftRole.Leader || (!state.Leader.IsNone && state.Timer.IsFresh);
 
     /// <param name="isHostUp">see <see cref="RaftCore.Tick(Predicate{MemberId})"/></param>
     public void Tick(Predicate<MemberId> isHostUp)
     {
         var isLeaderBusy = IsHeartbeatLate && isHostUp(state.Leader);
         // Probe the leader: its host can only fail to acknowledge something that was sent.
-        if (isLeaderBusy && state.Timer.Silent % state.Options.HeartbeatTicks == 0)
+        if (isLeaderBusy && state.Timer.SilentTicks % state.Options.HeartbeatTicks == 0)
             state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeTicket));
         state.Timer.Tick(isLeaderBusy);
-        if (!state.Timer.IsOver && !IsAlone)
+        if (!state.Timer.IsExpired && !IsAlone)
             return;
         if (CanCampaign)
             StartPreVote();
@@ -56,11 +56,11 @@ internal sealed class Election(RaftState state)
     }
 
     /// <summary>A vote request that would disrupt an active leader is ignored, and does not raise the term.</summary>
-    public bool Ignores(Message message) => message is Message.Vote { IsTransfer: false } && IsLed;
+    public bool Ignores(Message message) => message is Message.Vote { IsTransfer: false } && HasLeader;
 
     public void OnPreVote(Message.PreVote request)
     {
-        var granted = !IsLed && IsUpToDate(request.Last) && (request.Term > state.Term || MayVoteFor(request.From));
+        var granted = !HasLeader && IsUpToDate(request.Last) && (request.Term > state.Term || MayVoteFor(request.From));
         var term = granted ? request.Term : state.Term;
         state.Outbox.SendImmediately(new Message.PreVoteReply(state.Self, request.From, term, granted));
     }
@@ -115,7 +115,7 @@ internal sealed class Election(RaftState state)
             return;
         if (state.Role == RaftRole.PreCandidate)
             Campaign(isTransfer: false);
-        else if (state.Disk.IsBound)
+        else if (state.Disk.IsTermDurable)
             state.BecomeLeader();
     }
 

@@ -19,13 +19,13 @@ internal sealed class ElectionTimer
         Restart();
     }
 
-    public bool IsOver => _elapsed >= _timeout;
+    public bool IsExpired => _elapsed >= _timeout;
 
     /// <summary>The leader, if one is known, has sent a message within the minimum election timeout.</summary>
     public bool IsFresh => _elapsed < _electionTicks && !_leaderIsLost;
 
     /// <summary>Ticks since the last restart, including those of the grace period.</summary>
-    public int Silent { get; private set; }
+    public int SilentTicks { get; private set; }
 
     /// <summary>
     /// For a busy leader, the timer pauses just before the minimum timeout. The random part then still follows, and
@@ -33,7 +33,7 @@ internal sealed class ElectionTimer
     /// </summary>
     public void Tick(bool isLeaderBusy)
     {
-        Silent++;
+        SilentTicks++;
         if (isLeaderBusy && _graceLeft > 0 && _elapsed == _electionTicks - 1)
             _graceLeft--;
         else
@@ -45,7 +45,7 @@ internal sealed class ElectionTimer
     /// <summary>Picks a new random timeout, so that a tie between members does not repeat.</summary>
     public void Restart()
     {
-        (_elapsed, Silent) = (0, 0);
+        (_elapsed, SilentTicks) = (0, 0);
         _graceLeft = _graceTicks;
         _leaderIsLost = false;
         _timeout = _random.Next(_electionTicks, 2 * _electionTicks);

@@ -14,7 +14,7 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
     public HardState Current { get; set; } = durable;
 
     /// <summary>The current term and vote are durable.</summary>
-    public bool IsBound => _durable == Current;
+    public bool IsTermDurable => _durable == Current;
 
     /// <summary>A snapshot chunk that is not durable yet.</summary>
     public Message.SnapshotChunk? Chunk { get; private set; }

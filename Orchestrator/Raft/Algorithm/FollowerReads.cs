@@ -12,11 +12,11 @@ internal sealed class FollowerReads(RaftState state)
 
     private int TimeoutTicks => 2 * state.Options.ElectionTicks;
 
-    public void Ask(ulong ticket)
+    public void Request(ulong ticket)
     {
         if (state.Leader.IsNone || _waiting.Count >= state.Options.MaxPendingReads || _byTicket.ContainsKey(ticket))
         {
-            state.Outbox.Answer(new ReadReady(ticket, 0));
+            state.Outbox.CompleteRead(new ReadReady(ticket, 0));
             return;
         }
         _byTicket.Add(ticket, _waiting.AddLast(new ForwardedRead(ticket, _now)));
@@ -26,7 +26,7 @@ internal sealed class FollowerReads(RaftState state)
     public void OnReply(Message.ReadIndexReply reply)
     {
         if (_byTicket.TryGetValue(reply.Ticket, out var pending))
-            Answer(pending, reply.Index);
+            Complete(pending, reply.Index);
     }
 
     /// <summary>Fails timed-out reads, since a request or its reply may be lost.</summary>
@@ -34,20 +34,20 @@ internal sealed class FollowerReads(RaftState state)
     {
         _now++;
         while (_waiting.First is { } oldest && _now - oldest.Value.Since >= TimeoutTicks)
-            Answer(oldest, index: 0);
+            Complete(oldest, index: 0);
     }
 
-    public void RefuseAll()
+    public void RejectAll()
     {
         while (_waiting.First is { } oldest)
-            Answer(oldest, index: 0);
+            Complete(oldest, index: 0);
     }
 
-    private void Answer(LinkedListNode<ForwardedRead> pending, ulong index)
+    private void Complete(LinkedListNode<ForwardedRead> pending, ulong index)
     {
         _waiting.Remove(pending);
         _byTicket.Remove(pending.Value.Ticket);
-        state.Outbox.Answer(new ReadReady(pending.Value.Ticket, index));
+        state.Outbox.CompleteRead(new ReadReady(pending.Value.Ticket, index));
     }
 
     private readonly record struct ForwardedRead(ulong Ticket, long Since);

@@ -24,4 +24,4 @@ internal enum EntryKind : byte
 /// <summary>A log position. Two logs with an entry at the same position are identical up to it.</summary>
 /// <param name="Index">0 = before the first entry</param>
 /// <param name="Term">term of the entry at <paramref name="Index"/>; 0 at index 0</param>
-internal readonly record struct LogPosition(ulong Index, ulong Term);
+public readonly record struct LogPosition(ulong Index, ulong Term);

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>The Raft configuration. It is stored and sent in full, in log entries and snapshots.</summary>
-internal sealed record Membership
+public sealed record Membership
 {
     /// <summary>A random ID that changes on forced recovery, so members from before it are never accepted.</summary>
     public required ulong Incarnation { get; init; }
@@ -19,14 +19,14 @@ internal sealed record Membership
 /// <param name="Node">the host's node ID; opaque to the core</param>
 /// <param name="Address">the address for peers; opaque to the core</param>
 /// <param name="Votes">false for a learner, which receives the log but does not count towards a quorum</param>
-internal sealed record Member(MemberId Id, string Node, string Address, bool Votes);
+public sealed record Member(MemberId Id, string Node, string Address, bool Votes);
 
 /// <summary>
 /// A Raft member's ID, assigned randomly when it joins. A host that leaves and rejoins, or loses its disk, gets a new
 /// one.
 /// </summary>
 /// <param name="Value">0 = none</param>
-internal readonly record struct MemberId(ulong Value) : IComparable<MemberId>
+public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 {
     public static MemberId None { get; }
 
@@ -42,7 +42,7 @@ internal readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 /// Membership queries and single-server changes. A change affects at most one voter, so any quorum of the old
 /// membership overlaps any quorum of the new one.
 /// </summary>
-internal static class MembershipChange
+public static class MembershipChange
 {
     public static Member? Find(this Membership membership, MemberId id)
     {
@@ -106,7 +106,7 @@ internal static class MembershipChange
 
     /// <summary>The union of both memberships: the peers to stay connected to while a change can be undone.</summary>
     /// <param name="before">supplies the removed IDs, because only its removals are final</param>
-    public static Membership With(this Membership membership, Membership before) => membership with
+    public static Membership Union(this Membership membership, Membership before) => membership with
     {
         Members = Sorted(
             [.. membership.Members, .. before.Members.Where(member => membership.Find(member.Id) is null)]),
@@ -127,12 +127,12 @@ internal static class MembershipChange
             member => before.Find(member.Id) is { } old && old.Votes != member.Votes);
         return (removed, added, toggled) switch
         {
-            (null, null, null) => next.IsBut(before, withAddresses: true) && !next.IsBut(before, withAddresses: false),
-            (not null, null, null) => next.IsBut(before.Remove(removed.Id), withAddresses: false),
+            (null, null, null) => next.Matches(before, anyAddress: true) && !next.Matches(before, anyAddress: false),
+            (not null, null, null) => next.Matches(before.Remove(removed.Id), anyAddress: false),
             (null, { Votes: false }, null) => !before.HasRemoved(added.Id)
-                && next.IsBut(before.Add(added.Id, added.Node, added.Address), withAddresses: false),
-            (null, null, { Votes: true }) => next.IsBut(before.Promote(toggled.Id), withAddresses: false),
-            (null, null, { Votes: false }) => next.IsBut(before.Demote(toggled.Id), withAddresses: false),
+                && next.Matches(before.Add(added.Id, added.Node, added.Address), anyAddress: false),
+            (null, null, { Votes: true }) => next.Matches(before.Promote(toggled.Id), anyAddress: false),
+            (null, null, { Votes: false }) => next.Matches(before.Demote(toggled.Id), anyAddress: false),
             _ => false,
         };
     }
@@ -154,11 +154,11 @@ internal static class MembershipChange
         return true;
     }
 
-    private static bool IsBut(this Membership next, Membership expected, bool withAddresses) =>
+    private static bool Matches(this Membership next, Membership expected, bool anyAddress) =>
         next.Removed.SequenceEqual(expected.Removed)
         && next.Members.Length == expected.Members.Length
         && next.Members.Zip(expected.Members).All(pair => pair.First
-            == (withAddresses ? pair.Second with { Address = pair.First.Address } : pair.Second));
+            == (anyAddress ? pair.Second with { Address = pair.First.Address } : pair.Second));
 
     private static Membership Replace(this Membership membership, MemberId id, Func<Member, Member> change)
     {

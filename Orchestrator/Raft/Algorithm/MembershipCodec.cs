@@ -100,11 +100,11 @@ internal static class MembershipCodec
             return ids.ToImmutable();
         }
 
-        /// <param name="least">the minimum item size in bytes, used to reject impossible counts</param>
-        private int Count(int least)
+        /// <param name="minItemBytes">the minimum item size in bytes, used to reject impossible counts</param>
+        private int Count(int minItemBytes)
         {
             var count = Take(4) is { Length: 4 } taken ? BinaryPrimitives.ReadInt32LittleEndian(taken) : 0;
-            _failed |= count < 0 || count > _rest.Length / least;
+            _failed |= count < 0 || count > _rest.Length / minItemBytes;
             return _failed ? 0 : count;
         }
 

@@ -8,7 +8,7 @@ internal sealed class MembershipHistory
 {
     private readonly List<(ulong Index, Membership Membership)> _known = [];
 
-    public MembershipHistory(ulong index, Membership membership) => Restart(index, membership);
+    public MembershipHistory(ulong index, Membership membership) => Reset(index, membership);
 
     public Membership Effective => _known[^1].Membership;
 
@@ -31,7 +31,7 @@ internal sealed class MembershipHistory
     public void Append(ulong index, Membership membership) => _known.Add((index, membership));
 
     /// <summary>The log was truncated from <paramref name="index"/> on.</summary>
-    public void Cut(ulong index)
+    public void Truncate(ulong index)
     {
         while (_known.Count > 1 && _known[^1].Index >= index)
             _known.RemoveAt(_known.Count - 1);
@@ -44,7 +44,7 @@ internal sealed class MembershipHistory
     }
 
     /// <summary>Resets the history after a snapshot replaced the log.</summary>
-    public void Restart(ulong index, Membership membership)
+    public void Reset(ulong index, Membership membership)
     {
         _known.Clear();
         _known.Add((index, membership));

@@ -2,7 +2,7 @@ namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>A Raft message. Any message may be lost, delayed, duplicated or reordered.</summary>
 /// <param name="Term">the sender's term; for a pre-vote and a granted pre-vote reply, the proposed term</param>
-internal abstract record Message(MemberId From, MemberId To, ulong Term)
+public abstract record Message(MemberId From, MemberId To, ulong Term)
 {
     /// <summary>Allowed from a removed member: acknowledging its removal, or transferring leadership.</summary>
     public bool IsAllowedAfterRemoval() => this is AppendReply or TimeoutNow;
@@ -41,7 +41,7 @@ internal abstract record Message(MemberId From, MemberId To, ulong Term)
         : Message(From, To, Term)
     {
         /// <summary>The rejected index, which lets the leader detect a stale rejection.</summary>
-        public ulong Refused { get; init; }
+        public ulong Rejected { get; init; }
     }
 
     /// <summary>InstallSnapshot: one chunk, for a member whose next entry has been compacted.</summary>
@@ -76,7 +76,7 @@ internal abstract record Message(MemberId From, MemberId To, ulong Term)
     }
 
     /// <summary>The command was rejected and is not in the log.</summary>
-    internal sealed record ForwardRefused(MemberId From, MemberId To, ulong Term, ulong Ticket, ProposeResult Why)
+    internal sealed record ForwardRefused(MemberId From, MemberId To, ulong Term, ulong Ticket, ProposeResult Reason)
         : Message(From, To, Term);
 
     /// <summary>A follower requests the commit index, confirmed by a quorum.</summary>

@@ -46,13 +46,13 @@ internal sealed class Outbox
         _held.Clear();
     }
 
-    public void Answer(ReadReady read) => _reads.Add(read);
+    public void CompleteRead(ReadReady read) => _reads.Add(read);
 
-    public void Ask(SnapshotRead read) => _snapshotReads.Add(read);
+    public void RequestChunk(SnapshotRead read) => _snapshotReads.Add(read);
 
     public void RequestSnapshot() => _wantsSnapshot = true;
 
-    public void Refuse(RefusedForward forward) => _refused.Add(forward);
+    public void RejectForward(RefusedForward forward) => _refused.Add(forward);
 
     public Ready Drain(Flush? flush, ImmutableArray<LogEntry> committed) => new()
     {

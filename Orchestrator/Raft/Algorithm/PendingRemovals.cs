@@ -32,21 +32,21 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
     public bool Expects(ulong commit) => _leaving.Exists(removal => removal.Round == 0 && removal.Index <= commit);
 
     public void OnReply(ReplicationProgress progress) =>
-        End(removal => removal.Progress == progress && removal.Round > 0
+        RemoveWhere(removal => removal.Progress == progress && removal.Round > 0
             && progress.AckedRound >= removal.Round && progress.Match >= removal.Index);
 
     public void Tick()
     {
         foreach (var removal in _leaving)
             removal.Age += removal.Round > 0 ? 1 : 0;
-        End(removal => removal.Age >= 2 * state.Options.ElectionTicks);
+        RemoveWhere(removal => removal.Age >= 2 * state.Options.ElectionTicks);
     }
 
-    private void End(Predicate<Removal> isOver)
+    private void RemoveWhere(Predicate<Removal> isDone)
     {
         for (var i = _leaving.Count - 1; i >= 0; i--)
         {
-            if (!isOver(_leaving[i]))
+            if (!isDone(_leaving[i]))
                 continue;
             table.Drop(_leaving[i].Progress);
             _leaving.RemoveAt(i);

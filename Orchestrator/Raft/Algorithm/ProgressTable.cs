@@ -40,7 +40,7 @@ internal sealed class ProgressTable(RaftState state)
 
     /// <summary>The largest number that a quorum of voters has reached.</summary>
     /// <param name="own">this member's value</param>
-    public ulong Agreed(ulong own, Func<ReplicationProgress, ulong> valueOf)
+    public ulong QuorumValue(ulong own, Func<ReplicationProgress, ulong> valueOf)
     {
         var count = _voters.Length + (_selfVotes ? 1 : 0);
         Span<ulong> reached = count <= 16 ? stackalloc ulong[count] : new ulong[count];
@@ -48,7 +48,7 @@ internal sealed class ProgressTable(RaftState state)
             reached[i] = valueOf(_voters[i]);
         if (_selfVotes)
             reached[^1] = own;
-        return Quorum.Agreed(reached);
+        return Quorum.MajorityValue(reached);
     }
 
     /// <summary>CheckQuorum: whether a quorum has responded recently, or is only busy.</summary>
@@ -56,16 +56,16 @@ internal sealed class ProgressTable(RaftState state)
     {
         var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);
         // The host check costs a system call, so the common case skips it.
-        return IsQuorum(peer => peer.Silent < timeout)
+        return IsQuorum(peer => peer.SilentTicks < timeout)
             || IsQuorum(peer =>
-                peer.Silent < timeout || (peer.Silent < timeout + grace && isHostUp(peer.Id)));
+                peer.SilentTicks < timeout || (peer.SilentTicks < timeout + grace && isHostUp(peer.Id)));
     }
 
     /// <summary>The most up-to-date of the recently active voters.</summary>
     public ReplicationProgress? BestVoter(int ticks) =>
-        _voters.Where(progress => progress.Silent < ticks).MaxBy(progress => progress.Match);
+        _voters.Where(progress => progress.SilentTicks < ticks).MaxBy(progress => progress.Match);
 
     public ReplicationProgress? FindVoter(MemberId id) => _voters.FirstOrDefault(progress => progress.Id == id);
 
-    private bool IsQuorum(Predicate<ReplicationProgress> counts) => Agreed(1, peer => counts(peer) ? 1UL : 0) == 1;
+    private bool IsQuorum(Predicate<ReplicationProgress> counts) => QuorumValue(1, peer => counts(peer) ? 1UL : 0) == 1;
 }

@@ -4,7 +4,7 @@ internal static class Quorum
 {
     /// <summary>The largest number that a majority has reached.</summary>
     /// <param name="reached">one value per voter; sorted in place</param>
-    public static ulong Agreed(Span<ulong> reached)
+    public static ulong MajorityValue(Span<ulong> reached)
     {
         if (reached.IsEmpty)
             return 0;

@@ -17,8 +17,8 @@ internal sealed class RaftCore
     private readonly RaftState _state;
     private readonly Election _election;
     private readonly SenderCheck _senders;
-    private readonly Following _following;
-    private readonly SnapshotReceiver _intake;
+    private readonly FollowerState _follower;
+    private readonly SnapshotReceiver _snapshots;
 
     /// <exception cref="ArgumentException">an option is out of its range</exception>
     /// <exception cref="InvalidDataException">a membership in the log cannot be read</exception>
@@ -27,8 +27,8 @@ internal sealed class RaftCore
         _state = new RaftState(options, start);
         _election = new Election(_state);
         _senders = new SenderCheck(_state, _election);
-        _following = new Following(_state);
-        _intake = new SnapshotReceiver(_state, start.Received);
+        _follower = new FollowerState(_state);
+        _snapshots = new SnapshotReceiver(_state, start.Received);
     }
 
     public RaftRole Role => _state.Role;
@@ -54,12 +54,12 @@ internal sealed class RaftCore
     public string? LostData => _state.LostData;
 
     /// <summary>The replication progress of the peers; empty unless this member is the leader.</summary>
-    public ImmutableArray<MemberProgress> Progress => _state.Leading is not { } leading
+    public ImmutableArray<MemberProgress> Progress => _state.Leading is not { } leader
         ? []
         :
         [
-            .. leading.Members.Select(member => new MemberProgress(
-                member.Id, member.Match, member.State, member.Silent < _state.Options.ElectionTicks)),
+            .. leader.Members.Select(member => new MemberProgress(
+                member.Id, member.Match, member.State, member.SilentTicks < _state.Options.ElectionTicks)),
         ];
 
     public StepDownCause LastStepDown => _state.LastStepDown;
@@ -80,8 +80,8 @@ internal sealed class RaftCore
             return;
         _state.Disk.Tick();
         _state.Asked.Tick();
-        if (_state.Leading is { } leading)
-            leading.Tick(isHostUp);
+        if (_state.Leading is { } leader)
+            leader.Tick(isHostUp);
         else
             _election.Tick(isHostUp);
     }
@@ -89,7 +89,7 @@ internal sealed class RaftCore
     /// <summary>Handles a message. Stale, duplicate or unexpected messages have no effect.</summary>
     public void Step(Message message)
     {
-        if (_state.LostData is not null || !_senders.IsHeard(message))
+        if (_state.LostData is not null || !_senders.Accepts(message))
             return;
         if (message.Term < _state.Term)
             RejectStaleTerm(message);
@@ -112,8 +112,8 @@ internal sealed class RaftCore
     /// <param name="ticket">a request ID, returned in <see cref="Ready.Refused"/> on rejection</param>
     public ProposeResult Forward(ReadOnlyMemory<byte> command, ulong ticket)
     {
-        if (_state.Leading is { } leading)
-            return leading.Propose(command);
+        if (_state.Leading is { } leader)
+            return leader.Propose(command);
         if (_state.Leader.IsNone)
             return ProposeResult.NoLeader;
         if (command.Length > _state.Options.MaxEntryBytes)
@@ -136,10 +136,10 @@ internal sealed class RaftCore
     /// <param name="ticket">a request ID that was never used before</param>
     public void Read(ulong ticket)
     {
-        if (_state.Leading is { } leading)
-            leading.Read(_state.Self, ticket);
+        if (_state.Leading is { } leader)
+            leader.Read(_state.Self, ticket);
         else
-            _state.Asked.Ask(ticket);
+            _state.Asked.Request(ticket);
     }
 
     /// <summary>Returns the pending work. Call repeatedly until the result is empty.</summary>
@@ -155,13 +155,13 @@ internal sealed class RaftCore
     {
         _state.Disk.Complete(flush);
         if (flush.Chunk is { } chunk)
-            _intake.OnDurable(chunk, flush.Installs);
-        if (_state.Disk.IsBound)
+            _snapshots.OnDurable(chunk, flush.Installs);
+        if (_state.Disk.IsTermDurable)
         {
             _state.Outbox.Release();
             _election.OnHardStateDurable();
         }
-        _following.OnDurable();
+        _follower.OnDurable();
         _state.Leading?.OnDurable();
     }
 
@@ -229,8 +229,8 @@ internal sealed class RaftCore
             case Message.Vote req: _election.OnVote(req); break;
             case Message.VoteReply reply: _election.OnVoteReply(reply); break;
             case Message.TimeoutNow now: _election.OnTimeoutNow(now); break;
-            case Message.Append append when MayLead(append.From): _following.OnAppend(append); break;
-            case Message.SnapshotChunk chunk when MayLead(chunk.From): _intake.OnChunk(chunk); break;
+            case Message.Append append when MayLead(append.From): _follower.OnAppend(append); break;
+            case Message.SnapshotChunk chunk when MayLead(chunk.From): _snapshots.OnChunk(chunk); break;
             case Message.AppendReply reply: _state.Leading?.OnAppendReply(reply); break;
             case Message.SnapshotReply reply: _state.Leading?.OnSnapshotReply(reply); break;
             case Message.ReadIndex req: OnReadIndex(req); break;
@@ -238,7 +238,7 @@ internal sealed class RaftCore
             case Message.ReadIndexReply reply: _state.Asked.OnReply(reply); break;
             case Message.Forward req: OnForward(req); break;
             case Message.ForwardRefused refused:
-                _state.Outbox.Refuse(new RefusedForward(refused.Ticket, refused.Why));
+                _state.Outbox.RejectForward(new RefusedForward(refused.Ticket, refused.Reason));
                 break;
         }
     }
@@ -249,8 +249,8 @@ internal sealed class RaftCore
 
     private void OnReadIndex(Message.ReadIndex req)
     {
-        if (_state.Leading is { } leading)
-            leading.Read(req.From, req.Ticket);
+        if (_state.Leading is { } leader)
+            leader.Read(req.From, req.Ticket);
         else
             _state.Outbox.Send(
                 new Message.ReadIndexReply(_state.Self, req.From, _state.Term, req.Ticket, Index: 0));
@@ -259,7 +259,7 @@ internal sealed class RaftCore
     private void OnForward(Message.Forward req)
     {
         var result = Propose(req.Command);
-        _state.Leading?.AwaitedBy(req.From);
+        _state.Leading?.MarkAwaited(req.From);
         if (result != ProposeResult.Accepted)
             _state.Outbox.Send(new Message.ForwardRefused(_state.Self, req.From, _state.Term, req.Ticket, result));
     }

@@ -76,7 +76,7 @@ internal sealed class RaftLog
     }
 
     /// <summary>Truncates from <paramref name="index"/> on, after a conflict with a new leader.</summary>
-    public void Cut(ulong index)
+    public void Truncate(ulong index)
     {
         Invariant.Require(index > Base.Index, "what is dropped was committed and cannot be cut");
         var keep = OffsetOf(index);
@@ -140,20 +140,20 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Finds the last entry whose index and term are both at most those of <paramref name="place"/>. Two logs that
+    /// Finds the last entry whose index and term are both at most those of <paramref name="position"/>. Two logs that
     /// conflict at that index may match there.
     /// </summary>
     /// <returns>its index; the base index minus one if it has been compacted</returns>
-    public ulong LastNotNewer(LogPosition place)
+    public ulong FindConflict(LogPosition position)
     {
         var low = Base.Index;
-        var high = Math.Min(place.Index, Last.Index);
-        if (high < low || Base.Term > place.Term)
+        var high = Math.Min(position.Index, Last.Index);
+        if (high < low || Base.Term > position.Term)
             return low == 0 ? 0 : low - 1;
         while (low < high)
         {
             var middle = high - ((high - low) / 2);
-            if (PositionAt(middle).Term <= place.Term)
+            if (PositionAt(middle).Term <= position.Term)
                 low = middle;
             else
                 high = middle - 1;

@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-internal enum RaftRole
+public enum RaftRole
 {
     /// <summary>Replicates the leader's log, or waits for a leader. Learners always have this role.</summary>
     Follower,

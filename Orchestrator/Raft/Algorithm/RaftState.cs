@@ -39,7 +39,7 @@ internal sealed class RaftState
     public MemberId Leader { get; private set; }
 
     /// <summary>Leader-only state; null in other roles.</summary>
-    public Leading? Leading { get; private set; }
+    public LeaderState? Leading { get; private set; }
 
     public StepDownCause LastStepDown { get; private set; }
 
@@ -81,15 +81,15 @@ internal sealed class RaftState
     public void BecomeLeader()
     {
         Invariant.Require(
-            Role == RaftRole.Candidate && Disk.IsBound, "only votes that are durable make a leader");
+            Role == RaftRole.Candidate && Disk.IsTermDurable, "only votes that are durable make a leader");
         Role = RaftRole.Leader;
         SetLeader(Self);
-        Leading = new Leading(this);
+        Leading = new LeaderState(this);
         Leading.Begin();
     }
 
     /// <summary>Called on each message from this term's leader.</summary>
-    public void Follow(MemberId leader)
+    public void BecomeFollower(MemberId leader)
     {
         Role = RaftRole.Follower;
         SetLeader(leader);
@@ -110,7 +110,7 @@ internal sealed class RaftState
     public void VoteFor(MemberId candidate)
     {
         Disk.Current = Disk.Current with { Vote = candidate };
-        if (!Disk.IsBound)
+        if (!Disk.IsTermDurable)
             Outbox.Hold();
         Timer.Restart();
     }
@@ -148,7 +148,7 @@ internal sealed class RaftState
     {
         (Snapshot, IsSnapshotLost) = (last.Position, false);
         Commit = Applied = _delivered = last.Position.Index;
-        Members.Restart(last.Position.Index, last.Membership);
+        Members.Reset(last.Position.Index, last.Membership);
     }
 
     /// <param name="keepFrom">the first index to keep in memory</param>
@@ -162,13 +162,13 @@ internal sealed class RaftState
         Log.DropBelow(Leading?.KeepFrom(from) ?? from);
     }
 
-    public void LoseSnapshot()
+    public void OnSnapshotLost()
     {
         IsSnapshotLost = true;
         Outbox.RequestSnapshot();
     }
 
-    public void LoseData(string description)
+    public void OnDataLoss(string description)
     {
         LostData = description;
         StepDown(StepDownCause.LostData);
@@ -186,11 +186,11 @@ internal sealed class RaftState
 
     private void EndLeadership(StepDownCause cause)
     {
-        if (Leading is not { } leading)
+        if (Leading is not { } leader)
             return;
         Leading = null;
         LastStepDown = cause;
-        leading.End();
+        leader.End();
         Timer.Restart();
     }
 
@@ -199,6 +199,6 @@ internal sealed class RaftState
         if (Leader == leader)
             return;
         Leader = leader;
-        Asked.RefuseAll();
+        Asked.RejectAll();
     }
 }

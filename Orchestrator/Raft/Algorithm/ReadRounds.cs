@@ -20,7 +20,7 @@ internal sealed class ReadRounds(RaftState state)
         if (_waiting.Count + _inFlight.Count < state.Options.MaxPendingReads)
             _waiting.Add(read);
         else
-            Answer(read);
+            Reply(read);
     }
 
     /// <summary>Starts one round for all waiting reads.</summary>
@@ -35,21 +35,21 @@ internal sealed class ReadRounds(RaftState state)
     public void Confirm(ulong round)
     {
         while (_inFlight.TryPeek(out var read) && read.Round <= round)
-            Answer(_inFlight.Dequeue());
+            Reply(_inFlight.Dequeue());
     }
 
-    public void RefuseAll()
+    public void RejectAll()
     {
         foreach (var read in _inFlight.Concat(_waiting))
-            Answer(read with { Index = 0 });
+            Reply(read with { Index = 0 });
         _inFlight.Clear();
         _waiting.Clear();
     }
 
-    private void Answer(ReadInRound read)
+    private void Reply(ReadInRound read)
     {
         if (read.From == state.Self)
-            state.Outbox.Answer(new ReadReady(read.Ticket, read.Index));
+            state.Outbox.CompleteRead(new ReadReady(read.Ticket, read.Index));
         else
             state.Outbox.Send(
                 new Message.ReadIndexReply(state.Self, read.From, state.Term, read.Ticket, read.Index));

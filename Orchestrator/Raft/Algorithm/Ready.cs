@@ -72,4 +72,4 @@ internal readonly record struct ReadReady(ulong Ticket, ulong Index);
 /// <param name="Offset">in bytes</param>
 internal readonly record struct SnapshotRead(MemberId To, LogPosition Position, long Offset, int MaxBytes);
 
-internal readonly record struct RefusedForward(ulong Ticket, ProposeResult Why);
+internal readonly record struct RefusedForward(ulong Ticket, ProposeResult Reason);

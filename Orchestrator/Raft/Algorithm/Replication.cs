@@ -9,8 +9,8 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     {
         foreach (var progress in table.Members)
         {
-            progress.Silent++;
-            progress.IsDue |= heartbeat;
+            progress.SilentTicks++;
+            progress.IsHeartbeatDue |= heartbeat;
             progress.IsCommitUpdateDue = true;
             Snapshots.Tick(progress);
         }
@@ -50,12 +50,12 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         if (progress.State == ProgressState.Probing && !progress.ProbeSent)
             SendEntries(progress, round);
         while (progress.State == ProgressState.Replicating && progress.Next <= state.Log.Last.Index
-            && progress.HasRoom(state.Options))
+            && progress.HasCapacity(state.Options))
             SendEntries(progress, round);
-        if (progress.IsDue || progress.SentRound < round || NeedsCommitUpdate(progress))
+        if (progress.IsHeartbeatDue || progress.SentRound < round || NeedsCommitUpdate(progress))
             SendAppend(progress, [], round);
         if (progress.State == ProgressState.Snapshot)
-            Snapshots.Feed(progress);
+            Snapshots.RequestNextChunk(progress);
     }
 
     /// <summary>
@@ -65,7 +65,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     private bool NeedsCommitUpdate(ReplicationProgress progress) =>
         progress.SentCommit < state.Commit && progress.State == ProgressState.Replicating
         && (progress.IsCommitUpdateDue || progress.SentCommit < progress.Awaited)
-        && progress.HasRoom(state.Options);
+        && progress.HasCapacity(state.Options);
 
     private void SendEntries(ReplicationProgress progress, ulong round)
     {
@@ -74,7 +74,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
             progress.Next, state.Log.Last.Index, options.MaxAppendBytes, options.MaxAppendEntries);
         SendAppend(progress, entries, round);
         if (progress.State == ProgressState.Replicating)
-            progress.Sent(entries[^1].Index, state.Log.CostBetween(entries[0].Index - 1, entries[^1].Index));
+            progress.AddInflight(entries[^1].Index, state.Log.CostBetween(entries[0].Index - 1, entries[^1].Index));
     }
 
     private void SendAppend(ReplicationProgress progress, ImmutableArray<LogEntry> entries, ulong round)
@@ -87,19 +87,19 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         {
             Acknowledged = progress.Match,
         });
-        progress.Told(state.Commit, round);
+        progress.OnAppendSent(state.Commit, round);
     }
 
     /// <summary>Stale rejections are recognized by their index.</summary>
     private void OnRejection(ReplicationProgress progress, Message.AppendReply reply)
     {
-        if (reply.Refused <= progress.Match)
+        if (reply.Rejected <= progress.Match)
             return;
-        if (progress.State == ProgressState.Replicating && reply.Refused < progress.Next)
+        if (progress.State == ProgressState.Replicating && reply.Rejected < progress.Next)
             progress.Probe(progress.Match + 1);
-        if (progress.State != ProgressState.Probing || reply.Refused != progress.Next - 1)
+        if (progress.State != ProgressState.Probing || reply.Rejected != progress.Next - 1)
             return;
-        var hint = reply.Match with { Index = Math.Min(reply.Match.Index, reply.Refused - 1) };
-        progress.Probe(state.Log.LastNotNewer(hint) + 1);
+        var hint = reply.Match with { Index = Math.Min(reply.Match.Index, reply.Rejected - 1) };
+        progress.Probe(state.Log.FindConflict(hint) + 1);
     }
 }

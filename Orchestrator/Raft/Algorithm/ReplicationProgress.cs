@@ -33,12 +33,12 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     public bool ProbeSent { get; private set; }
 
     /// <summary>Ticks since the peer's last reply.</summary>
-    public int Silent { get; set; }
+    public int SilentTicks { get; set; }
 
     /// <summary>The latest read round that the peer acknowledged.</summary>
     public ulong AckedRound { get; private set; }
 
-    public bool IsDue { get; set; }
+    public bool IsHeartbeatDue { get; set; }
 
     /// <summary>A tick has passed since the commit index was last sent.</summary>
     public bool IsCommitUpdateDue { get; set; }
@@ -53,25 +53,25 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
 
     public ulong SentRound { get; private set; }
 
-    public bool HasRoom(RaftOptions options) =>
+    public bool HasCapacity(RaftOptions options) =>
         _inflight.Count < options.MaxInflightAppends && _inflightBytes < options.MaxInflightBytes;
 
-    public void Heard(ulong round)
+    public void OnReply(ulong round)
     {
-        Silent = 0;
+        SilentTicks = 0;
         AckedRound = Math.Max(AckedRound, round);
     }
 
-    public void Told(ulong commit, ulong round)
+    public void OnAppendSent(ulong commit, ulong round)
     {
         SentCommit = commit;
         SentRound = round;
-        IsDue = false;
+        IsHeartbeatDue = false;
         IsCommitUpdateDue = false;
         ProbeSent = true;
     }
 
-    public void Sent(ulong last, long bytes)
+    public void AddInflight(ulong last, long bytes)
     {
         _inflight.Enqueue((last, bytes));
         _inflightBytes += bytes;

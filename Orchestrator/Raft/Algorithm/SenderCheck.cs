@@ -3,7 +3,7 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>Filters messages by sender: members are accepted, and others only in specific cases.</summary>
 internal sealed class SenderCheck(RaftState state, Election election)
 {
-    public bool IsHeard(Message message) =>
+    public bool Accepts(Message message) =>
         message.To == state.Self && message.From != state.Self && !message.From.IsNone
         && (state.Members.Committed.HasRemoved(message.From)
             ? message.IsAllowedAfterRemoval() && message.Term == state.Term
@@ -13,6 +13,6 @@ internal sealed class SenderCheck(RaftState state, Election election)
     /// A lagging member may not know a newer member that is now the leader or needs its vote. Unknown senders are
     /// accepted only while there is no active leader.
     /// </summary>
-    private bool IsAllowedFromUnknown(Message message) => !election.IsLed && message
+    private bool IsAllowedFromUnknown(Message message) => !election.HasLeader && message
         is Message.Append or Message.SnapshotChunk or Message.PreVote or Message.Vote { IsTransfer: false };
 }

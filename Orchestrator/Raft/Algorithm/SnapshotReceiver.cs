@@ -10,7 +10,7 @@ internal sealed class SnapshotReceiver(RaftState state, ReceivedPart part)
     {
         if (!IsWellFormed(chunk))
             return;
-        state.Follow(chunk.From);
+        state.BecomeFollower(chunk.From);
         if (state.Disk.Chunk is not null)
             return;
         if (chunk.Position.Index <= state.Commit || state.Log.Contains(chunk.Position))

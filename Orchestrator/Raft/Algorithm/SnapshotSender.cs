@@ -19,7 +19,7 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
     /// even when a newer one exists: otherwise a slow peer would restart forever. If no chunk has arrived yet, the
     /// transfer switches to the latest snapshot.
     /// </summary>
-    public void Feed(ReplicationProgress progress)
+    public void RequestNextChunk(ReplicationProgress progress)
     {
         if (progress.Cursor is not { } cursor || cursor is { Offset: 0, Awaits: SnapshotAwaits.Nothing })
         {
@@ -29,7 +29,7 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
         }
         if (cursor.Awaits == SnapshotAwaits.Nothing)
         {
-            state.Outbox.Ask(new SnapshotRead(
+            state.Outbox.RequestChunk(new SnapshotRead(
                 progress.Id, cursor.Position, cursor.Offset, state.Options.SnapshotChunkBytes));
             cursor = cursor with { Awaits = SnapshotAwaits.Read };
         }
@@ -40,14 +40,14 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
     /// The first entry to keep so that a peer that is receiving a snapshot or catching up can continue from the log,
     /// without needing another snapshot.
     /// </summary>
-    public ulong KeepFrom(ulong wanted)
+    public ulong KeepFrom(ulong index)
     {
         foreach (var progress in table.Members)
         {
-            if (progress.Silent < state.Options.ElectionTicks && LastIndexOf(progress) is { } last)
-                wanted = Math.Min(wanted, Math.Max(last, state.Log.Base.Index) + 1);
+            if (progress.SilentTicks < state.Options.ElectionTicks && LastIndexOf(progress) is { } last)
+                index = Math.Min(index, Math.Max(last, state.Log.Base.Index) + 1);
         }
-        return wanted;
+        return index;
     }
 
     public void Send(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership)
@@ -60,7 +60,7 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
     }
 
     /// <returns>false if this leader cannot read its newest snapshot</returns>
-    public bool Unreadable(SnapshotRead read)
+    public bool TryRestart(SnapshotRead read)
     {
         if (PeerAwaiting(read) is not { } progress)
             return true;

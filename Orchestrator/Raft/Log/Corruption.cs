@@ -7,14 +7,14 @@ internal static class Corruption
     /// Restoring an older copy of the directory is unsafe: a member that forgets its votes and acknowledgements can
     /// cause the loss of committed entries.
     /// </summary>
-    public const string WayOut = "If the cluster has other managers: check the disk, move the raft directory away and "
+    public const string Remedy = "If the cluster has other managers: check the disk, move the raft directory away and "
         + "start the daemon; this host rejoins automatically as a new member. If this was the only manager: move the "
         + "whole data directory away and restore a backup with swarmnet restore. Do not put back an older copy "
         + "of the directory.";
 
     private const string Advice =
         " Nothing was truncated or changed. Acknowledged changes may be affected, so the manager "
-        + "does not start. " + WayOut;
+        + "does not start. " + Remedy;
 
     public static LogException At(string path, long offset, string problem) =>
         new(LogFailure.Corrupt, $"the Raft log is corrupt: {path}, offset {offset}: {problem}.{Advice}");

@@ -6,7 +6,7 @@ namespace Orchestrator.Raft.Log;
 /// dedicated thread and then a pool thread would take as long as a flush. Each queue raises the pool's minimum by one
 /// thread, because a disk call may hang.
 /// </remarks>
-internal sealed class DiskQueue : IAsyncDisposable
+public sealed class DiskQueue : IAsyncDisposable
 {
     /// <summary>The owner awaits each item before submitting the next, except for rare file removals.</summary>
     private const int MaxQueued = 8;

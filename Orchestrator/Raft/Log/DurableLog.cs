@@ -9,7 +9,7 @@ namespace Orchestrator.Raft.Log;
 /// Not thread-safe; the calls block. Recovery relies on each batch being flushed before the next is written. After
 /// the first exception, the state on disk is unknown and all calls fail.
 /// </remarks>
-internal sealed class DurableLog : IDisposable
+public sealed class DurableLog : IDisposable
 {
     /// <summary>A buffer that has grown beyond this size is released after use.</summary>
     private const int KeptBuffer = 4 * 1024 * 1024;
@@ -20,9 +20,9 @@ internal sealed class DurableLog : IDisposable
     private SegmentWriter? _active;
     private bool _failed;
 
-    private DurableLog(LogEnv home, LogRecovery recovered)
+    private DurableLog(LogEnv env, LogRecovery recovered)
     {
-        _env = home;
+        _env = env;
         _segments = [.. recovered.Segments];
         _active = recovered.Active;
         LastIndex = recovered.LastIndex;
@@ -44,14 +44,14 @@ internal sealed class DurableLog : IDisposable
     /// <param name="start">the snapshot that the state starts from</param>
     /// <param name="replay">gets every entry in the files in order, including those that the snapshot covers; only
     /// those from <see cref="FirstIndex"/> to <see cref="LastIndex"/> remain valid afterwards</param>
-    public static DurableLog Open(LogEnv home, LogStart start, Action<LogEntry> replay) =>
-        new(home, LogRecovery.Run(home, start, replay));
+    internal static DurableLog Open(LogEnv env, LogStart start, Action<LogEntry> replay) =>
+        new(env, LogRecovery.Run(env, start, replay));
 
     /// <summary>Returns when all entries are durable. Existing entries from the first index on are replaced.</summary>
     /// <remarks>After a crash, the log is unchanged, truncated at or after that index, or has new entries.</remarks>
     /// <param name="entries">non-empty and contiguous, starting no later than the last index plus one</param>
     /// <exception cref="LogException">nothing may be acknowledged, now or later</exception>
-    public void Append(ImmutableArray<LogEntry> entries) => Guarded(() =>
+    internal void Append(ImmutableArray<LogEntry> entries) => Guarded(() =>
     {
         if (entries[0].Index <= LastIndex)
             TruncateFrom(entries[0].Index);

@@ -34,10 +34,10 @@ internal sealed class FileWindow : IDisposable
     /// <summary>The bytes from the offset, fewer where the file ends. Valid until the next call.</summary>
     public ReadOnlySpan<byte> Peek(long offset, long count)
     {
-        var wanted = (int)Math.Min(count, Length - offset);
-        if (offset < _start || offset + wanted > _start + _filled)
-            Fill(offset, wanted);
-        return _buffer.AsSpan((int)(offset - _start), wanted);
+        var length = (int)Math.Min(count, Length - offset);
+        if (offset < _start || offset + length > _start + _filled)
+            Fill(offset, length);
+        return _buffer.AsSpan((int)(offset - _start), length);
     }
 
     /// <summary>Excludes trailing zeros from the length.</summary>
@@ -56,10 +56,10 @@ internal sealed class FileWindow : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private void Fill(long offset, int wanted)
+    private void Fill(long offset, int length)
     {
-        if (wanted > _buffer.Length)
-            _buffer = new byte[wanted];
+        if (length > _buffer.Length)
+            _buffer = new byte[length];
         _start = offset;
         _filled = 0;
         try
@@ -72,7 +72,7 @@ internal sealed class FileWindow : IDisposable
         {
             throw Failed(e);
         }
-        if (_filled < wanted)
+        if (_filled < length)
             throw new LogException(LogFailure.InputOutput,
                 $"cannot read {Path}: the file was truncated while it was being read");
     }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Raft.Log;
 
 /// <summary>Measures the disk's flush latency, which every cluster change waits for.</summary>
-internal static class FlushSpeed
+public static class FlushSpeed
 {
     private const int Rounds = 21;
     private const int Bytes = 256;

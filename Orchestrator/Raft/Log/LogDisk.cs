@@ -4,7 +4,7 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>All of the log's disk writes. Tests use it to count them and to inject failed or torn writes.</summary>
 /// <remarks>All methods block and throw <see cref="LogException"/>; every such exception is final.</remarks>
-internal interface ILogDisk
+public interface ILogDisk
 {
     /// <summary>Creates a file that only this user can read; fails if it exists.</summary>
     DiskFile Create(string path);
@@ -30,7 +30,7 @@ internal interface ILogDisk
 }
 
 /// <summary>An open file that knows its path, for messages.</summary>
-internal sealed class DiskFile(string path, SafeFileHandle handle) : IDisposable
+public sealed class DiskFile(string path, SafeFileHandle handle) : IDisposable
 {
     public string Path { get; } = path;
 

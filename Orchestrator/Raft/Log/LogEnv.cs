@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>A log's directory, disk, keys and size settings.</summary>
-internal sealed record LogEnv
+public sealed record LogEnv
 {
     public required string Directory { get; init; }
 

@@ -9,7 +9,7 @@ namespace Orchestrator.Raft.Log;
 /// File header, number of keys u32, the keys of 32 bytes each (the active one last), CRC-32C of the preceding bytes. A
 /// key's id is derived from the key, so a wrong key file is detected. Any thread may read; only one may write.
 /// </remarks>
-internal sealed class LogKeys
+public sealed class LogKeys
 {
     private const int MaxKeys = 64;
     private const int KeysOffset = FileHeader.Size + sizeof(uint);
@@ -29,7 +29,7 @@ internal sealed class LogKeys
     }
 
     /// <summary>The key for new files.</summary>
-    public LogKey Active => _keys[^1];
+    internal LogKey Active => _keys[^1];
 
     /// <summary>Whether a key is kept for old files only.</summary>
     public bool HasOld => _keys.Length > 1;
@@ -51,17 +51,17 @@ internal sealed class LogKeys
         if (!mayCreate)
             throw new LogException(LogFailure.KeyMissing, $"the key file {path} is missing: the Raft log is encrypted "
                 + "and cannot be read without it. Nothing was changed. Put the file back if it was moved. "
-                + Corruption.WayOut);
+                + Corruption.Remedy);
         var keys = new LogKeys(path, disk, random, seal, []);
-        keys.Save([LogKey.Make(random)]);
+        keys.Save([LogKey.Create(random)]);
         return keys;
     }
 
     /// <exception cref="LogException">the key is missing</exception>
-    public LogKey Find(ulong id, string path) => Array.Find(_keys, key => key.Id == id)
+    internal LogKey Find(ulong id, string path) => Array.Find(_keys, key => key.Id == id)
         ?? throw new LogException(LogFailure.KeyMissing, $"{path} is encrypted with key {id:x}, which is not in "
             + $"{_path}. Nothing was changed. Files from different directories or different points in time were mixed. "
-            + Corruption.WayOut);
+            + Corruption.Remedy);
 
     /// <param name="id">0: the file needs no key</param>
     public bool Lacks(ulong id) => id != 0 && !Array.Exists(_keys, key => key.Id == id);
@@ -70,7 +70,7 @@ internal sealed class LogKeys
     public void Rotate()
     {
         Invariant.Require(_keys.Length < MaxKeys, "old keys go with the files that need them");
-        Save([.. _keys, LogKey.Make(Random)]);
+        Save([.. _keys, LogKey.Create(Random)]);
     }
 
     /// <summary>Deletes the keys that no file needs, except the active one.</summary>
@@ -98,7 +98,7 @@ internal sealed class LogKeys
         }
         catch (InvalidDataException e)
         {
-            throw new LogException(LogFailure.KeyMissing, $"{e.Message}. {Corruption.WayOut}", e);
+            throw new LogException(LogFailure.KeyMissing, $"{e.Message}. {Corruption.Remedy}", e);
         }
     }
 
@@ -134,7 +134,7 @@ internal sealed class LogKey(byte[] bytes)
 
     public ReadOnlySpan<byte> Bytes => _bytes;
 
-    public static LogKey Make(Action<Span<byte>> random)
+    public static LogKey Create(Action<Span<byte>> random)
     {
         var bytes = new byte[AtRestCipher.KeySize];
         random(bytes);

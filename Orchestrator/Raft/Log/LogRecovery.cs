@@ -32,18 +32,18 @@ internal sealed partial class LogRecovery
     public static LogRecovery Run(LogEnv env, LogStart start, Action<LogEntry> replay)
     {
         var recovery = new LogRecovery(env);
-        recovery.DropUnbornSegment();
+        recovery.DropTornSegment();
         recovery.RequireStart(start.Snapshot);
         foreach (var first in recovery._found)
             recovery.ReadSegment(first, start.Snapshot, replay);
         recovery.RequireEnd(start);
-        recovery.MoveBehind(start.Snapshot);
+        recovery.AlignWithSnapshot(start.Snapshot);
         env.Disk.FlushDirectory(env.Directory);
         return recovery;
     }
 
     /// <summary>A crash between the creation of a segment and its first flush leaves a file without records.</summary>
-    private void DropUnbornSegment()
+    private void DropTornSegment()
     {
         if (_found.Count == 0)
             return;
@@ -53,7 +53,7 @@ internal sealed partial class LogRecovery
             if (!SegmentHeader.IsTorn(window))
                 return;
         }
-        LogUnborn(path);
+        LogEmptySegment(path);
         Delete(_found[^1]);
         _found.RemoveAt(_found.Count - 1);
     }
@@ -81,7 +81,7 @@ internal sealed partial class LogRecovery
                 $"the segment begins with index {first}, expected {LastIndex + 1}");
         var isLast = first == _found[^1];
         var scan = new SegmentScan(file, LastTerm);
-        var isWhole = scan.Read(isLast, entry =>
+        var isIntact = scan.Read(isLast, entry =>
         {
             if (entry.Index == snapshot.Index)
                 _termAtSnapshot = entry.Term;
@@ -91,7 +91,7 @@ internal sealed partial class LogRecovery
         LastIndex = scan.NextIndex - 1;
         LastTerm = scan.LastTerm;
         if (isLast)
-            RepairTail(file, scan, isWhole);
+            RepairTail(file, scan, isIntact);
     }
 
     /// <summary>Truncates the torn tail, then rewrites and flushes the last batch.</summary>
@@ -99,9 +99,9 @@ internal sealed partial class LogRecovery
     /// A killed process may have left the batch in the page cache only. After a failed flush, the kernel marks such
     /// pages clean, so a flush alone would do nothing. Rewriting the same bytes is harmless.
     /// </remarks>
-    private void RepairTail(SegmentFile file, SegmentScan scan, bool isWhole)
+    private void RepairTail(SegmentFile file, SegmentScan scan, bool isIntact)
     {
-        if (!isWhole)
+        if (!isIntact)
             LogTorn(file.Window.Path, scan.End, file.Window.Length - scan.End, LastIndex);
         Active = SegmentWriter.Reopen(_env, file, scan.End);
         var from = scan.LastBatch == file.RecordsOffset ? 0 : scan.LastBatch;
@@ -111,7 +111,7 @@ internal sealed partial class LogRecovery
 
     /// <summary>Discards a log that does not contain the snapshot's position, and continues after that.</summary>
     /// <remarks>This happens after a crash between installing the leader's snapshot and dropping the log.</remarks>
-    private void MoveBehind(LogPosition snapshot)
+    private void AlignWithSnapshot(LogPosition snapshot)
     {
         var isSuperseded = LastIndex < snapshot.Index || (_termAtSnapshot ?? snapshot.Term) != snapshot.Term;
         if (isSuperseded)
@@ -137,7 +137,7 @@ internal sealed partial class LogRecovery
     }
 
     [LoggerMessage(LogLevel.Warning, "Deleted {Path}, which was left by a crash and contains no entries")]
-    private partial void LogUnborn(string path);
+    private partial void LogEmptySegment(string path);
 
     [LoggerMessage(LogLevel.Warning,
         "{Path}: a crash interrupted a write; dropped {Bytes} unacknowledged bytes from offset {Offset}; the log ends "

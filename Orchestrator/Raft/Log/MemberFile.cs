@@ -6,17 +6,17 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>The identity and hard state of the member that owns the directory.</summary>
-internal sealed record StoredMember
+public sealed record StoredMember
 {
     public required MemberId Id { get; init; }
 
     /// <summary>Node id of the host.</summary>
     public required string Node { get; init; }
 
-    public HardState HardState { get; init; }
+    internal HardState HardState { get; init; }
 
     /// <summary>The membership before the first entry. Its incarnation stays valid permanently.</summary>
-    public required Membership First { get; init; }
+    public required Membership Initial { get; init; }
 }
 
 /// <summary>The file <c>hardstate</c>, replaced as a whole.</summary>
@@ -24,7 +24,7 @@ internal sealed record StoredMember
 /// File header, term u64, vote u64, member id u64, lengths of node id and membership (u32 each), node id, membership,
 /// CRC-32C. Format 1: file header, term u64, lengths of node id and vote (u16 each), node id, vote, CRC-32C.
 /// </remarks>
-internal sealed class MemberFile(string directory, ILogDisk disk)
+public sealed class MemberFile(string directory, ILogDisk disk)
 {
     private const int MaxNode = 255;
     private const int TextOffset = FileHeader.Size + 32;
@@ -35,7 +35,7 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
     /// <summary>Null when this directory was never used.</summary>
     /// <param name="assumed">supplies the member ID and membership, which format 1 does not store</param>
     /// <exception cref="LogException">damaged, missing, or written by a newer version</exception>
-    public LoadedMember? Load(StoredMember assumed)
+    internal LoadedMember? Load(StoredMember assumed)
     {
         if (File.Exists(_path))
             return Parse(AtomicFile.Read(_path), assumed) ?? throw Corruption.At(_path, 0, "checksum mismatch");
@@ -51,18 +51,18 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
     private static byte[] Format(StoredMember member)
     {
         var node = Encoding.UTF8.GetBytes(member.Node);
-        var first = MembershipCodec.Encode(member.First);
+        var initial = MembershipCodec.Encode(member.Initial);
         Invariant.Require(node.Length <= MaxNode, "node ids are short");
-        var bytes = new byte[TextOffset + node.Length + first.Length + sizeof(uint)];
+        var bytes = new byte[TextOffset + node.Length + initial.Length + sizeof(uint)];
         FileHeader.Write(bytes, FileHeader.HardState);
         var body = bytes.AsSpan(FileHeader.Size);
         BinaryPrimitives.WriteUInt64LittleEndian(body, member.HardState.Term);
         BinaryPrimitives.WriteUInt64LittleEndian(body[8..], member.HardState.Vote.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(body[16..], member.Id.Value);
         BinaryPrimitives.WriteInt32LittleEndian(body[24..], node.Length);
-        BinaryPrimitives.WriteInt32LittleEndian(body[28..], first.Length);
+        BinaryPrimitives.WriteInt32LittleEndian(body[28..], initial.Length);
         node.CopyTo(bytes, TextOffset);
-        first.CopyTo(bytes.AsSpan(TextOffset + node.Length));
+        initial.CopyTo(bytes.AsSpan(TextOffset + node.Length));
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan()[^4..], Crc32C.Of(bytes.AsSpan()[..^4]));
         return bytes;
     }
@@ -82,8 +82,8 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
             return null;
         var body = bytes.AsSpan(FileHeader.Size);
         var node = BinaryPrimitives.ReadUInt32LittleEndian(body[24..]);
-        var first = BinaryPrimitives.ReadUInt32LittleEndian(body[28..]);
-        if (bytes.Length != (long)TextOffset + node + first + sizeof(uint))
+        var initial = BinaryPrimitives.ReadUInt32LittleEndian(body[28..]);
+        if (bytes.Length != (long)TextOffset + node + initial + sizeof(uint))
             return null;
         var vote = new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(body[8..]));
         return new LoadedMember(IsFirstFormat: false, new StoredMember
@@ -91,7 +91,7 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
             Id = new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(body[16..])),
             Node = Encoding.UTF8.GetString(bytes, TextOffset, (int)node),
             HardState = new HardState(BinaryPrimitives.ReadUInt64LittleEndian(body), vote),
-            First = MembershipCodec.Decode(bytes.AsSpan(TextOffset + (int)node, (int)first)),
+            Initial = MembershipCodec.Decode(bytes.AsSpan(TextOffset + (int)node, (int)initial)),
         });
     }
 

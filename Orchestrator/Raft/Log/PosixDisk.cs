@@ -5,7 +5,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>The real disk.</summary>
-internal sealed class PosixDisk : ILogDisk
+public sealed class PosixDisk : ILogDisk
 {
     private const int OwnerOnly = 0x180; // rw-------
 
@@ -60,9 +60,9 @@ internal sealed class PosixDisk : ILogDisk
             throw FlushFailed(path);
     }
 
-    public void Rename(string from, string to) => Managed("rename", from, () => File.Move(from, to, overwrite: true));
+    public void Rename(string from, string to) => Guard("rename", from, () => File.Move(from, to, overwrite: true));
 
-    public void Delete(string path) => Managed("delete", path, () => File.Delete(path));
+    public void Delete(string path) => Guard("delete", path, () => File.Delete(path));
 
     private static DiskFile OpenWith(string path, int flags)
     {
@@ -70,7 +70,7 @@ internal sealed class PosixDisk : ILogDisk
         return handle.IsInvalid ? throw WriteFailed("open", path) : new DiskFile(path, handle);
     }
 
-    private static void Managed(string verb, string path, Action action)
+    private static void Guard(string verb, string path, Action action)
     {
         try
         {

@@ -11,9 +11,9 @@ namespace Orchestrator.Raft.Log;
 /// <see cref="ReadChunk"/> concurrently. After an exception from any call except <see cref="ReadChunk"/>, nothing may
 /// be acknowledged any more, and the process must exit.
 /// </remarks>
-internal sealed class RaftStorage(StorageContext context) : IDisposable
+public sealed class RaftStorage(StorageContext context) : IDisposable
 {
-    private readonly SnapshotReads _reads = new(context.Home);
+    private readonly SnapshotReads _reads = new(context.Env);
     private ReceivedSnapshot? _received = context.Received;
     private bool _failed;
 
@@ -29,16 +29,16 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
     /// A file may still be encrypted with an old key. Two more snapshots with <see cref="RemoveThrough"/> and one new
     /// entry remove all such files.
     /// </summary>
-    public bool HasOldKeys => context.Home.Keys.HasOld;
+    public bool HasOldKeys => context.Env.Keys.HasOld;
 
     /// <summary>Id of the key that new files get.</summary>
-    public ulong KeyId => context.Home.Keys.Active.Id;
+    public ulong KeyId => context.Env.Keys.Active.Id;
 
     /// <summary>When a key was last created or deleted.</summary>
-    public DateTimeOffset KeysChangedAt => context.Home.Keys.ChangedAt;
+    public DateTimeOffset KeysChangedAt => context.Env.Keys.ChangedAt;
 
     /// <summary>Whether the directory contains member state, which then determines the member's identity.</summary>
-    public static bool HoldsMember(string directory) =>
+    public static bool HasMember(string directory) =>
         Directory.Exists(directory)
         && (File.Exists(Path.Combine(directory, DataFiles.HardState))
             || DataFiles.Indexes(directory, DataFiles.SegmentSuffix) is not []
@@ -47,7 +47,7 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
     /// <summary>Locks the directory and loads hard state, keys, snapshot and log, with crash recovery.</summary>
     /// <param name="random">a cryptographically secure random source</param>
     /// <exception cref="LogException">the directory cannot be used; no significant data was changed</exception>
-    public static OpenedStorage Open(
+    internal static OpenedStorage Open(
         RaftStorageOptions options, ILogDisk disk, Action<Span<byte>> random, ILogger logger) =>
         new StorageOpener(options, disk, random).Run(logger);
 
@@ -55,14 +55,14 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
     /// <param name="options">the directory must be missing or empty; <see cref="RaftStorageOptions.IfNew"/> gives the
     /// member's identity</param>
     /// <exception cref="LogException">the disk fails, or the directory is not empty</exception>
-    public static void Create(
+    internal static void Create(
         RaftStorageOptions options, StoredSnapshot snapshot, ILogDisk disk, Action<Span<byte>> random) =>
         new StorageOpener(options, disk, random).Create(snapshot);
 
     /// <summary>Returns when the whole flush is durable.</summary>
     /// <returns>the installed snapshot, if any, from which the state machine must be restored</returns>
     /// <exception cref="LogException">no part of the flush may be acknowledged, now or later</exception>
-    public StoredSnapshot? Save(Flush flush)
+    internal StoredSnapshot? Save(Flush flush)
     {
         Begin();
         var installed = flush.Chunk is { } chunk ? Receive(chunk, flush.Installs) : null;
@@ -77,7 +77,7 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
     /// <summary>Returns when the snapshot is durable. The newest two are kept; an older one is not written.</summary>
     /// <param name="content">the <see cref="SnapshotContent"/> of that position</param>
     /// <returns>the last index that recovery no longer needs, for <see cref="RemoveThrough"/></returns>
-    public ulong WriteSnapshot(LogPosition position, StreamedContent content)
+    internal ulong WriteSnapshot(LogPosition position, StreamedContent content)
     {
         context.Snapshots.Write(position, content);
         return context.Snapshots.Removable;
@@ -86,7 +86,7 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
     /// <summary>Reads a snapshot chunk to send to a peer; null if the snapshot no longer exists.</summary>
     /// <param name="max">the maximum chunk size in bytes</param>
     /// <exception cref="LogException">the snapshot is unreadable; the storage remains usable</exception>
-    public SnapshotPiece? ReadChunk(LogPosition position, long offset, int max) =>
+    internal ChunkData? ReadChunk(LogPosition position, long offset, int max) =>
         _reads.Read(position, offset, max);
 
     /// <summary>The durable bytes of that snapshot, including those from before a restart; 0 if none.</summary>
@@ -105,7 +105,7 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
     public void Rotate()
     {
         Begin();
-        context.Home.Keys.Rotate();
+        context.Env.Keys.Rotate();
         _failed = false;
     }
 
@@ -122,16 +122,16 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
     public void ForceNewGroup(NewMember member, Action<IBufferWriter<byte>> state)
     {
         Begin(); // never reset: the open files belong to the old group
-        Invariant.Require(member.First.Incarnation != Member.First.Incarnation, "another group");
+        Invariant.Require(member.Initial.Incarnation != Member.Initial.Incarnation, "another group");
         _received?.Delete(); // a snapshot that was being received is the old group's
         var position = new LogPosition(LastIndex + 1, Member.HardState.Term + 1);
-        SnapshotFile.Write(context.Home, position.Index, SnapshotContent.Of(position, member.First, state));
+        SnapshotFile.Write(context.Env, position.Index, SnapshotContent.Of(position, member.Initial, state));
         context.MemberFile.Save(new StoredMember
         {
             Id = member.Id,
             Node = Member.Node,
             HardState = new HardState(position.Term, MemberId.None),
-            First = member.First,
+            Initial = member.Initial,
         });
     }
 
@@ -154,7 +154,7 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
         if (_received?.Position != chunk.Position || chunk.Offset == 0)
         {
             _received?.Delete();
-            _received = ReceivedSnapshot.Begin(context.Home, chunk);
+            _received = ReceivedSnapshot.Begin(context.Env, chunk);
         }
         _received.Append(chunk);
         return isLast ? Install(_received) : null;
@@ -195,7 +195,7 @@ internal sealed class RaftStorage(StorageContext context) : IDisposable
             received.Delete(); // a newer snapshot has superseded it, and it would keep its key in use
             _received = null;
         }
-        context.Snapshots.WithKeyIds(ofSnapshots => context.Home.Keys.Retain(
+        context.Snapshots.WithKeyIds(ofSnapshots => context.Env.Keys.Retain(
             ofSnapshots.Concat(context.Log.KeyIds).Append(_received?.KeyId ?? 0).ToHashSet()));
     }
 }

@@ -32,6 +32,6 @@ internal sealed record RaftStorageOptions
 }
 
 /// <summary>The identity for a new directory, or for one that is upgraded from format 1.</summary>
-/// <param name="First">the initial membership: this member as the only voter, or empty for a host that waits to
+/// <param name="Initial">the initial membership: this member as the only voter, or empty for a host that waits to
 /// join. Format 1 had a single manager, so it requires the former</param>
-internal sealed record NewMember(MemberId Id, Membership First);
+public sealed record NewMember(MemberId Id, Membership Initial);

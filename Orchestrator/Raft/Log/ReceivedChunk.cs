@@ -34,9 +34,9 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
 
     /// <summary>Reads the next chunk; false if no intact one follows.</summary>
     /// <param name="at">advanced past the chunk</param>
-    public static bool TryRead(FileWindow window, ref long at, RecordCipher cipher, out ReceivedBytes piece)
+    public static bool TryRead(FileWindow window, ref long at, RecordCipher cipher, out ReceivedBytes received)
     {
-        piece = default;
+        received = default;
         var header = window.Peek(at, HeaderSize);
         if (header.Length < HeaderSize
             || BinaryPrimitives.ReadUInt32LittleEndian(header[CheckedSize..]) != Crc32C.Of(header[..CheckedSize]))
@@ -47,7 +47,7 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
         var record = window.Peek(at, HeaderSize + length);
         if (cipher.Open(record[HeaderSize..], record[..AssociatedSize]) is not { } bytes)
             return false;
-        piece = new ReceivedBytes(new ReceivedChunk(
+        received = new ReceivedBytes(new ReceivedChunk(
             BinaryPrimitives.ReadUInt64LittleEndian(record),
             BinaryPrimitives.ReadInt64LittleEndian(record[8..]),
             BinaryPrimitives.ReadInt64LittleEndian(record[16..])), bytes);

@@ -8,7 +8,7 @@ namespace Orchestrator.Raft.Log;
 /// <see cref="SealedHeader"/> whose number is the index, then <see cref="ReceivedChunk"/>s in order. Damaged chunks are
 /// truncated and received again. The complete snapshot is rewritten as a <see cref="SnapshotFile"/>.
 /// </remarks>
-internal sealed class ReceivedSnapshot : IDisposable
+public sealed class ReceivedSnapshot : IDisposable
 {
     private readonly LogEnv _env;
     private readonly DiskFile _file;
@@ -35,11 +35,11 @@ internal sealed class ReceivedSnapshot : IDisposable
     public ulong KeyId { get; }
 
     /// <summary>Starts a new file, replacing any for the same index.</summary>
-    public static ReceivedSnapshot Begin(LogEnv env, Message.SnapshotChunk chunk)
+    internal static ReceivedSnapshot Begin(LogEnv env, Message.SnapshotChunk chunk)
     {
         var path = DataFiles.Receive(env.Directory, chunk.Position.Index);
         env.Disk.Delete(path);
-        var header = SealedHeader.Make(FileHeader.Received, chunk.Position.Index, env.Keys);
+        var header = SealedHeader.Create(FileHeader.Received, chunk.Position.Index, env.Keys);
         var received = new ReceivedSnapshot(env, env.Disk.Create(path), header)
         {
             Position = chunk.Position, Total = chunk.Total,
@@ -64,7 +64,7 @@ internal sealed class ReceivedSnapshot : IDisposable
     }
 
     /// <summary>Returns when the chunk is durable.</summary>
-    public void Append(Message.SnapshotChunk chunk)
+    internal void Append(Message.SnapshotChunk chunk)
     {
         Invariant.Require(chunk.Position == Position && chunk.Total == Total, "one snapshot at a time");
         Invariant.Require(chunk.Offset == Length, "pieces of a snapshot come in order");
@@ -78,7 +78,7 @@ internal sealed class ReceivedSnapshot : IDisposable
 
     /// <summary>The whole snapshot, checked.</summary>
     /// <exception cref="LogException">the snapshot is corrupt; the received file is deleted</exception>
-    public StoredSnapshot Complete()
+    internal StoredSnapshot Complete()
     {
         if (Length == Total && Total <= Array.MaxLength && SnapshotContent.Parse(Read(), _file.Path) is { } snapshot
             && snapshot.Position == Position)
@@ -109,21 +109,21 @@ internal sealed class ReceivedSnapshot : IDisposable
             return null;
         using var cipher = new RecordCipher(header.Cipher(env.Keys, window.Path));
         var (at, length) = ((long)SealedHeader.Size, 0L);
-        if (!ReceivedChunk.TryRead(window, ref at, cipher, out var piece))
+        if (!ReceivedChunk.TryRead(window, ref at, cipher, out var next))
             return null;
-        var (end, first) = (at, piece.Chunk);
+        var (end, first) = (at, next.Chunk);
         do
         {
             end = at;
-            length += piece.Bytes.Length;
+            length += next.Bytes.Length;
         }
-        while (ReceivedChunk.TryRead(window, ref at, cipher, out piece)
-            && piece.Chunk == first with { Offset = length });
+        while (ReceivedChunk.TryRead(window, ref at, cipher, out next)
+            && next.Chunk == first with { Offset = length });
         var found = new ReceivedSnapshot(env, env.Disk.Open(window.Path), header)
         {
             Position = new LogPosition(index, first.Term), Total = first.Total,
         };
-        found.CutTo(end, length);
+        found.Truncate(end, length);
         return found;
     }
 
@@ -131,15 +131,15 @@ internal sealed class ReceivedSnapshot : IDisposable
     {
         var (content, filled) = (new byte[Total], 0);
         using var window = new FileWindow(_file.Path);
-        for (var at = (long)SealedHeader.Size; ReceivedChunk.TryRead(window, ref at, _cipher, out var piece);)
+        for (var at = (long)SealedHeader.Size; ReceivedChunk.TryRead(window, ref at, _cipher, out var next);)
         {
-            piece.Bytes.CopyTo(content, filled);
-            filled += piece.Bytes.Length;
+            next.Bytes.CopyTo(content, filled);
+            filled += next.Bytes.Length;
         }
         return content;
     }
 
-    private void CutTo(long end, long length)
+    private void Truncate(long end, long length)
     {
         _env.Disk.SetLength(_file, end);
         _env.Disk.Flush(_file); // truncated data must not reappear under the next chunk after a crash

@@ -36,15 +36,15 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
     }
 
     /// <summary>Returns the plaintext; null if authentication fails.</summary>
-    public byte[]? Open(ReadOnlySpan<byte> piece, ReadOnlySpan<byte> associated)
+    public byte[]? Open(ReadOnlySpan<byte> record, ReadOnlySpan<byte> associated)
     {
         if (cipher is null)
-            return piece.ToArray();
-        if (piece.Length < Overhead)
+            return record.ToArray();
+        if (record.Length < Overhead)
             return null;
-        var plain = new byte[piece.Length - Overhead];
-        var nonce = piece[..AtRestCipher.NonceSize];
-        return cipher.TryOpen(nonce, piece[nonce.Length..], plain, associated) ? plain : null;
+        var plain = new byte[record.Length - Overhead];
+        var nonce = record[..AtRestCipher.NonceSize];
+        return cipher.TryOpen(nonce, record[nonce.Length..], plain, associated) ? plain : null;
     }
 
     public void Dispose() => cipher?.Dispose();

@@ -7,14 +7,14 @@ namespace Orchestrator.Raft.Log;
 internal sealed class RecoveredEntries(ulong snapshot, RaftStorageOptions options)
 {
     private readonly Queue<LogEntry> _covered = [];
-    private readonly List<LogEntry> _behind = [];
+    private readonly List<LogEntry> _after = [];
     private long _bytes;
 
     public void Add(LogEntry entry)
     {
         if (entry.Index > snapshot)
         {
-            _behind.Add(entry);
+            _after.Add(entry);
             return;
         }
         _covered.Enqueue(entry);
@@ -24,6 +24,6 @@ internal sealed class RecoveredEntries(ulong snapshot, RaftStorageOptions option
     }
 
     /// <summary>Entries that are in the log after its recovery.</summary>
-    public ImmutableArray<LogEntry> In(DurableLog log) =>
-        [.. _covered.Concat(_behind).Where(entry => entry.Index >= log.FirstIndex && entry.Index <= log.LastIndex)];
+    public ImmutableArray<LogEntry> KeptIn(DurableLog log) =>
+        [.. _covered.Concat(_after).Where(entry => entry.Index >= log.FirstIndex && entry.Index <= log.LastIndex)];
 }

@@ -16,7 +16,7 @@ internal static class SealedFile
 
     public static void Seal(ReadOnlySpan<byte> kind, StreamedContent content, LogKeys keys, ByteSink file)
     {
-        var header = SealedHeader.Make(kind, (ulong)content.Length, keys);
+        var header = SealedHeader.Create(kind, (ulong)content.Length, keys);
         file(header.Bytes.Span);
         using var cipher = header.Cipher(keys, "a new file");
         var (plain, stored) = (new byte[FrameSize], new byte[StoredFrameSize]);

@@ -19,7 +19,7 @@ internal sealed record SealedHeader(ulong Number, ulong KeyId, ReadOnlyMemory<by
     private const int CheckedSize = SaltOffset + AtRestCipher.SaltSize;
     private const uint EndMark = 0x7B7B7B7B;
 
-    public static SealedHeader Make(ReadOnlySpan<byte> kind, ulong number, LogKeys keys)
+    public static SealedHeader Create(ReadOnlySpan<byte> kind, ulong number, LogKeys keys)
     {
         var bytes = new byte[Size];
         var id = keys.Active.Id;

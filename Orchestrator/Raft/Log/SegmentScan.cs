@@ -26,7 +26,7 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
         {
             if (TryReadRecord(replay))
                 continue;
-            if (isLast && Damage.IsTornTail(_window, End))
+            if (isLast && TornWrites.IsTornTail(_window, End))
                 return false;
             throw Corrupt(isLast
                 ? $"the record at index {NextIndex} is damaged, and not by an interrupted write"

@@ -28,8 +28,8 @@ internal sealed class SegmentWriter : IDisposable
     public static SegmentWriter Create(LogEnv env, ulong first)
     {
         var path = DataFiles.Segment(env.Directory, first);
-        var header = SealedHeader.Make(FileHeader.Segment, first, env.Keys);
-        var writer = Make(env, env.Disk.Create(path), header);
+        var header = SealedHeader.Create(FileHeader.Segment, first, env.Keys);
+        var writer = ForFile(env, env.Disk.Create(path), header);
         env.Disk.Write(writer._file, 0, header.Bytes.Span);
         env.Disk.Flush(writer._file);
         env.Disk.FlushDirectory(env.Directory);
@@ -40,7 +40,7 @@ internal sealed class SegmentWriter : IDisposable
     /// <param name="end">the end of the last record to keep; the file is truncated there</param>
     public static SegmentWriter Reopen(LogEnv env, SegmentFile file, long end)
     {
-        var writer = Make(env, env.Disk.Open(file.Window.Path), file.Header);
+        var writer = ForFile(env, env.Disk.Open(file.Window.Path), file.Header);
         writer.End = end;
         writer.Trim();
         return writer;
@@ -71,7 +71,7 @@ internal sealed class SegmentWriter : IDisposable
         _file.Dispose();
     }
 
-    private static SegmentWriter Make(LogEnv env, DiskFile file, SealedHeader header)
+    private static SegmentWriter ForFile(LogEnv env, DiskFile file, SealedHeader header)
     {
         var cipher = header.KeyId == 0
             ? new RecordCipher(null)

@@ -6,7 +6,7 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>The snapshots in the log's directory: the newest two are kept.</summary>
 /// <remarks>Thread-safe; a call waits while another writes.</remarks>
-internal sealed partial class SnapshotFiles(LogEnv env)
+public sealed partial class SnapshotFiles(LogEnv env)
 {
     private const int Kept = 2;
 
@@ -22,7 +22,7 @@ internal sealed partial class SnapshotFiles(LogEnv env)
 
     /// <summary>The newest snapshot that can be read, and which newer ones cannot.</summary>
     /// <param name="first">the membership for format 1 snapshots; snapshots of another incarnation are ignored</param>
-    public LoadedSnapshot Load(Membership first)
+    internal LoadedSnapshot Load(Membership first)
     {
         var damaged = ImmutableArray.CreateBuilder<ulong>();
         foreach (var index in Indexes().Reverse().Where(index => !IsForeign(index, first)))
@@ -82,7 +82,7 @@ internal sealed partial class SnapshotFiles(LogEnv env)
 
     /// <summary>Returns when the snapshot is durable and all but the last two are deleted.</summary>
     /// <remarks>A snapshot that is older than the newest is not written.</remarks>
-    public void Write(LogPosition position, StreamedContent content)
+    internal void Write(LogPosition position, StreamedContent content)
     {
         lock (_lock)
         {
@@ -102,7 +102,7 @@ internal sealed partial class SnapshotFiles(LogEnv env)
             action(Indexes().Select(index => SnapshotFile.KeyId(DataFiles.Snapshot(env.Directory, index))));
     }
 
-    public static StreamedContent Content(StoredSnapshot snapshot) =>
+    internal static StreamedContent Content(StoredSnapshot snapshot) =>
         SnapshotContent.Of(snapshot.Position, snapshot.Membership, output => output.Write(snapshot.State.Span));
 
     private bool IsForeign(ulong index, Membership first)

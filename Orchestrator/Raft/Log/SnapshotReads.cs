@@ -18,7 +18,7 @@ internal sealed class SnapshotReads(LogEnv env) : IDisposable
 
     /// <summary>Null when there is no such snapshot.</summary>
     /// <exception cref="LogException">it is damaged</exception>
-    public SnapshotPiece? Read(LogPosition position, long offset, int max)
+    public ChunkData? Read(LogPosition position, long offset, int max)
     {
         lock (_lock)
         {
@@ -30,7 +30,7 @@ internal sealed class SnapshotReads(LogEnv env) : IDisposable
                 return null;
             var bytes = new byte[Math.Min(max, reader.Length - offset)];
             if (reader.TryRead(offset, bytes))
-                return new SnapshotPiece(bytes, reader.Length, snapshot.Membership);
+                return new ChunkData(bytes, reader.Length, snapshot.Membership);
             Close(snapshot); // a new file may replace it
             throw Damaged(DataFiles.Snapshot(env.Directory, position.Index));
         }
@@ -78,4 +78,4 @@ internal sealed class SnapshotReads(LogEnv env) : IDisposable
 
 /// <param name="Total">bytes of the whole snapshot</param>
 /// <param name="Membership">as of the snapshot</param>
-internal sealed record SnapshotPiece(ReadOnlyMemory<byte> Bytes, long Total, Membership Membership);
+internal sealed record ChunkData(ReadOnlyMemory<byte> Bytes, long Total, Membership Membership);

@@ -25,7 +25,7 @@ internal sealed class StorageOpener
 
     private StoredMember NewMember => new()
     {
-        Id = _options.IfNew.Id, Node = _options.Node, First = _options.IfNew.First,
+        Id = _options.IfNew.Id, Node = _options.Node, Initial = _options.IfNew.Initial,
     };
 
     public OpenedStorage Run(ILogger logger)
@@ -50,8 +50,8 @@ internal sealed class StorageOpener
         if (Directory.EnumerateFiles(_directory).Any(path => Path.GetFileName(path) != DataFiles.Lock))
             throw new LogException(LogFailure.InUse, $"{_directory} contains files of another Raft log. Nothing was "
                 + "changed. Specify a directory that is empty or does not exist.");
-        var home = OpenEnv(mayCreateKeys: true, NullLogger.Instance);
-        SnapshotFile.Write(home, snapshot.Position.Index, SnapshotFiles.Content(snapshot));
+        var env = OpenEnv(mayCreateKeys: true, NullLogger.Instance);
+        SnapshotFile.Write(env, snapshot.Position.Index, SnapshotFiles.Content(snapshot));
         _memberFile.Save(NewMember with { HardState = new HardState(snapshot.Position.Term, MemberId.None) });
     }
 
@@ -61,26 +61,26 @@ internal sealed class StorageOpener
         var loaded = LoadMember();
         var member = loaded?.Member ?? NewMember;
         var isCurrentFormat = loaded is { IsFirstFormat: false };
-        var home = OpenEnv(mayCreateKeys: !isCurrentFormat, logger);
-        var snapshots = new SnapshotFiles(home);
-        var snapshot = snapshots.Load(member.First);
+        var env = OpenEnv(mayCreateKeys: !isCurrentFormat, logger);
+        var snapshots = new SnapshotFiles(env);
+        var snapshot = snapshots.Load(member.Initial);
         var entries = new RecoveredEntries(snapshot.Start.Snapshot.Index, _options);
-        var log = DurableLog.Open(home, snapshot.Start, entries.Add);
+        var log = DurableLog.Open(env, snapshot.Start, entries.Add);
         if (!isCurrentFormat)
             _memberFile.Save(member); // before snapshots are rewritten, so that all have the same member ID
-        snapshots.Upgrade(member.First);
+        snapshots.Upgrade(member.Initial);
         snapshots.QuarantineDamaged(snapshot.Damaged);
         snapshots.DropKeyless();
-        snapshots.DropForeign(member.First);
+        snapshots.DropForeign(member.Initial);
         var context = new StorageContext
         {
-            Home = home,
+            Env = env,
             Lock = dirLock,
             MemberFile = _memberFile,
             Member = member,
             Snapshots = snapshots,
             Log = log,
-            Received = ReceivedSnapshot.Recover(home, snapshots.Newest),
+            Received = ReceivedSnapshot.Recover(env, snapshots.Newest),
         };
         return new OpenedStorage(new RaftStorage(context), State(context, snapshot, entries), snapshot.Snapshot);
     }
@@ -90,8 +90,8 @@ internal sealed class StorageOpener
     {
         HardState = context.Member.HardState,
         Snapshot = snapshot.Start.Snapshot,
-        Membership = snapshot.Snapshot?.Membership ?? context.Member.First,
-        Entries = entries.In(context.Log),
+        Membership = snapshot.Snapshot?.Membership ?? context.Member.Initial,
+        Entries = entries.KeptIn(context.Log),
         Received = context.Received is { } received
             ? new ReceivedPart(received.Position, received.Length, received.Total)
             : default,
@@ -103,7 +103,7 @@ internal sealed class StorageOpener
         if (loaded is { } known && known.Member.Node != _options.Node)
             throw new LogException(LogFailure.WrongMember, $"data directory {_directory} belongs to member "
                 + $"{known.Member.Node}, but this member is {_options.Node}. Give each member its own directory.");
-        Invariant.Require(loaded is not { IsFirstFormat: true } || _options.IfNew.First.Members is [{ Votes: true }],
+        Invariant.Require(loaded is not { IsFirstFormat: true } || _options.IfNew.Initial.Members is [{ Votes: true }],
             "format 1 is a single manager's");
         return loaded;
     }
@@ -119,9 +119,9 @@ internal sealed class StorageOpener
     };
 }
 
-internal sealed record StorageContext
+public sealed record StorageContext
 {
-    public required LogEnv Home { get; init; }
+    public required LogEnv Env { get; init; }
     public required DirectoryLock Lock { get; init; }
     public required MemberFile MemberFile { get; init; }
     public required StoredMember Member { get; init; }

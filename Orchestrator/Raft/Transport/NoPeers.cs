@@ -10,7 +10,7 @@ internal sealed class NoPeers : IPeerTransport
         // No connections can break.
     }
 
-    public void Follow(Membership membership)
+    public void SetPeers(Membership membership)
     {
         // No peers to connect to.
     }

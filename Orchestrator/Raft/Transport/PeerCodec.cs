@@ -26,9 +26,9 @@ internal static class PeerCodec
         return message switch
         {
             Message.PreVote vote => At(frame, vote.Last) with { Kind = PeerFrameKind.PreVote },
-            Message.PreVoteReply reply => frame with { Kind = PeerFrameKind.PreVoteReply, Yes = reply.Granted },
-            Message.Vote vote => At(frame, vote.Last) with { Kind = PeerFrameKind.Vote, Yes = vote.IsTransfer },
-            Message.VoteReply reply => frame with { Kind = PeerFrameKind.VoteReply, Yes = reply.Granted },
+            Message.PreVoteReply reply => frame with { Kind = PeerFrameKind.PreVoteReply, Flag = reply.Granted },
+            Message.Vote vote => At(frame, vote.Last) with { Kind = PeerFrameKind.Vote, Flag = vote.IsTransfer },
+            Message.VoteReply reply => frame with { Kind = PeerFrameKind.VoteReply, Flag = reply.Granted },
             Message.Append append => At(frame, append.Previous) with
             {
                 Kind = PeerFrameKind.Append, Entries = [.. append.Entries.Select(ToEntry)], Commit = append.Commit,
@@ -36,8 +36,8 @@ internal static class PeerCodec
             },
             Message.AppendReply reply => At(frame, reply.Match) with
             {
-                Kind = PeerFrameKind.AppendReply, Yes = reply.Accepted, ReadRound = reply.ReadRound,
-                Refused = reply.Refused,
+                Kind = PeerFrameKind.AppendReply, Flag = reply.Accepted, ReadRound = reply.ReadRound,
+                Rejected = reply.Rejected,
             },
             Message.SnapshotChunk chunk => At(frame, chunk.Position) with
             {
@@ -46,7 +46,7 @@ internal static class PeerCodec
             },
             Message.SnapshotReply reply => At(frame, reply.Position) with
             {
-                Kind = PeerFrameKind.SnapshotReply, Offset = reply.Next, Yes = reply.Installed,
+                Kind = PeerFrameKind.SnapshotReply, Offset = reply.Next, Flag = reply.Installed,
             },
             Message.TimeoutNow => frame with { Kind = PeerFrameKind.TimeoutNow },
             Message.Forward forward => frame with
@@ -55,7 +55,7 @@ internal static class PeerCodec
             },
             Message.ForwardRefused refused => frame with
             {
-                Kind = PeerFrameKind.ForwardRefused, Ticket = refused.Ticket, Why = (int)refused.Why,
+                Kind = PeerFrameKind.ForwardRefused, Ticket = refused.Ticket, Reason = (int)refused.Reason,
             },
             Message.ReadIndex read => frame with { Kind = PeerFrameKind.ReadIndex, Ticket = read.Ticket },
             Message.ReadIndexReply reply => frame with
@@ -75,22 +75,22 @@ internal static class PeerCodec
         return frame.Kind switch
         {
             PeerFrameKind.PreVote => new Message.PreVote(from, to, term, position),
-            PeerFrameKind.PreVoteReply => new Message.PreVoteReply(from, to, term, frame.Yes),
-            PeerFrameKind.Vote => new Message.Vote(from, to, term, position, frame.Yes),
-            PeerFrameKind.VoteReply => new Message.VoteReply(from, to, term, frame.Yes),
+            PeerFrameKind.PreVoteReply => new Message.PreVoteReply(from, to, term, frame.Flag),
+            PeerFrameKind.Vote => new Message.Vote(from, to, term, position, frame.Flag),
+            PeerFrameKind.VoteReply => new Message.VoteReply(from, to, term, frame.Flag),
             PeerFrameKind.Append => new Message.Append(
                 from, to, term, position, EntriesOf(frame), frame.Commit, frame.ReadRound)
             {
                 Acknowledged = frame.Acknowledged,
             },
             PeerFrameKind.AppendReply => new Message.AppendReply(
-                from, to, term, frame.Yes, position, frame.ReadRound) { Refused = frame.Refused },
+                from, to, term, frame.Flag, position, frame.ReadRound) { Rejected = frame.Rejected },
             PeerFrameKind.SnapshotChunk => ChunkOf(frame, from, to),
             PeerFrameKind.SnapshotReply => new Message.SnapshotReply(
-                from, to, term, position, AtLeastZero(frame.Offset), frame.Yes),
+                from, to, term, position, AtLeastZero(frame.Offset), frame.Flag),
             PeerFrameKind.TimeoutNow => new Message.TimeoutNow(from, to, term),
             PeerFrameKind.Forward => new Message.Forward(from, to, term, frame.Bytes) { Ticket = frame.Ticket },
-            PeerFrameKind.ForwardRefused => new Message.ForwardRefused(from, to, term, frame.Ticket, WhyOf(frame)),
+            PeerFrameKind.ForwardRefused => new Message.ForwardRefused(from, to, term, frame.Ticket, ReasonOf(frame)),
             PeerFrameKind.ReadIndex => new Message.ReadIndex(from, to, term, frame.Ticket),
             PeerFrameKind.ReadIndexReply => new Message.ReadIndexReply(from, to, term, frame.Ticket, frame.Index),
             _ => null,
@@ -139,10 +139,10 @@ internal static class PeerCodec
         };
     }
 
-    private static ProposeResult WhyOf(PeerFrame frame)
+    private static ProposeResult ReasonOf(PeerFrame frame)
     {
-        var why = (ProposeResult)frame.Why;
-        return Enum.IsDefined(why) && why != ProposeResult.Accepted ? why : ProposeResult.NoLeader;
+        var reason = (ProposeResult)frame.Reason;
+        return Enum.IsDefined(reason) && reason != ProposeResult.Accepted ? reason : ProposeResult.NoLeader;
     }
 
     private static long AtLeastZero(long value) =>

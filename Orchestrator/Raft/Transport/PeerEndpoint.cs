@@ -9,7 +9,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Raft.Transport;
 
 /// <summary>Serves other managers' Raft streams at <see cref="PeerHello.Path"/>.</summary>
-internal static partial class PeerEndpoint
+public static partial class PeerEndpoint
 {
     private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
 
@@ -24,7 +24,7 @@ internal static partial class PeerEndpoint
         var ct = context.RequestAborted;
         try
         {
-            LongBody.Allow(context);
+            StreamingBody.Allow(context);
             var hello = await ReadHelloAsync(context);
             if (receiver is null)
                 throw new PeerRefusedException(503, "this manager is not ready yet");
@@ -47,9 +47,9 @@ internal static partial class PeerEndpoint
 
     private static async Task<PeerHello> ReadHelloAsync(HttpContext context)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        limit.CancelAfter(HelloTimeout);
-        return await FrameStream.ReadFrameAsync<PeerHello>(context.Request.Body, PeerHello.MaxBytes, limit.Token)
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        timeout.CancelAfter(HelloTimeout);
+        return await FrameStream.ReadFrameAsync<PeerHello>(context.Request.Body, PeerHello.MaxBytes, timeout.Token)
             ?? throw new InvalidDataException("the stream ended before the sender identified itself");
     }
 

@@ -54,7 +54,7 @@ public sealed record PeerFrame
     [Key(6)] public ulong Ticket { get; init; }
 
     /// <summary>Granted, accepted or installed. In a vote request: part of a leadership transfer.</summary>
-    [Key(7)] public bool Yes { get; init; }
+    [Key(7)] public bool Flag { get; init; }
 
     /// <summary>Contiguous entries after the position.</summary>
     [Key(8)] public ImmutableArray<PeerEntry> Entries { get; init; } = [];
@@ -68,10 +68,10 @@ public sealed record PeerFrame
 
     [Key(12)] public ReadOnlyMemory<byte> Membership { get; init; }
 
-    [Key(13)] public ulong Refused { get; init; }
+    [Key(13)] public ulong Rejected { get; init; }
 
     /// <summary>A <see cref="ProposeResult"/>.</summary>
-    [Key(14)] public int Why { get; init; }
+    [Key(14)] public int Reason { get; init; }
 
     [Key(15)] public ulong Acknowledged { get; init; }
 }

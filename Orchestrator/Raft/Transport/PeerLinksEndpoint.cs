@@ -9,7 +9,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Raft.Transport;
 
 /// <summary>Serves <see cref="PeerLinks"/> to other managers.</summary>
-internal static class PeerLinksEndpoint
+public static class PeerLinksEndpoint
 {
     /// <param name="routes">the cluster port's routes only</param>
     /// <param name="status">returns null while this host is not a Raft member</param>

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft.Transport;
 
 /// <summary>Limits and timeouts of the peer transport.</summary>
-internal sealed record PeerOptions
+public sealed record PeerOptions
 {
     /// <summary>The queue capacity per peer.</summary>
     public int QueuedMessages { get; init; } = 1024;

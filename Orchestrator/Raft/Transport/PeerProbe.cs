@@ -5,16 +5,16 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Raft.Transport;
 
 /// <summary>Queries another manager's peer connectivity and clock.</summary>
-internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
+public sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     /// <param name="address"><c>ip:port</c></param>
     /// <returns>null on a timeout, an error or an invalid response</returns>
-    public async Task<ProbedPeer?> AskAsync(string address, CancellationToken ct)
+    public async Task<ProbedPeer?> QueryAsync(string address, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ProbeTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var timeout = new CancellationTokenSource(ProbeTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
             using var client = new HttpClient(connector.CreateHandler())
@@ -25,9 +25,9 @@ internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
                 MaxResponseContentBufferSize = PeerLinks.MaxBytes,
             };
             // The first request includes the handshake, so only the second is timed.
-            await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), either.Token);
+            await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), linked.Token);
             var start = time.GetTimestamp();
-            var body = await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), either.Token);
+            var body = await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), linked.Token);
             var roundTrip = time.GetElapsedTime(start);
             var links = RecordSerializer.Deserialize<PeerLinks>(body);
             return new ProbedPeer(links, links.Now - (time.GetUtcNow() - (roundTrip / 2)), roundTrip);
@@ -40,5 +40,5 @@ internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
     }
 }
 
-/// <param name="Ahead">the peer's clock offset from the local clock, assuming symmetric latency</param>
-internal sealed record ProbedPeer(PeerLinks Links, TimeSpan Ahead, TimeSpan RoundTrip);
+/// <param name="ClockOffset">the peer's clock offset from the local clock, assuming symmetric latency</param>
+public sealed record ProbedPeer(PeerLinks Links, TimeSpan ClockOffset, TimeSpan RoundTrip);

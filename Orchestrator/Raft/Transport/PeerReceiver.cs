@@ -7,11 +7,11 @@ namespace Orchestrator.Raft.Transport;
 /// <summary>Accepts and reads incoming streams from peers.</summary>
 /// <param name="self">returns this member's current status</param>
 /// <param name="deliver">receives a message and its approximate size; waits while the inbox is full</param>
-internal sealed class PeerReceiver(
+public sealed class PeerReceiver(
     Func<MemberStatus> self, Func<Message, int, CancellationToken, ValueTask> deliver, PeerOptions options)
 {
     /// <summary>Called with a peer's advertised address when its stream is accepted.</summary>
-    public Action<MemberId, string> Introduced { private get; init; } = (_, _) => { };
+    public Action<MemberId, string> AddressAnnounced { private get; init; } = (_, _) => { };
 
     /// <summary>Gets a peer's command format when its stream starts. The result is disposed when it ends.</summary>
     public Func<MemberId, int, IDisposable?> Connected { private get; init; } = (_, _) => null;
@@ -36,7 +36,7 @@ internal sealed class PeerReceiver(
             throw new PeerRefusedException(421, $"this is member {status.Self}, not {new MemberId(hello.To)}: "
                 + "another manager had this address before");
         CheckMember(new MemberId(hello.From), peer, status);
-        Introduced(new MemberId(hello.From), hello.Address);
+        AddressAnnounced(new MemberId(hello.From), hello.Address);
         return peer;
     }
 

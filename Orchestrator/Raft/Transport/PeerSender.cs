@@ -45,7 +45,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
     public bool HasEnded => _loop.IsCompleted;
 
     /// <summary>Uses these addresses from the next connection on, if they include the current one.</summary>
-    public bool TryFollow(string[] addresses)
+    public bool TrySetAddresses(string[] addresses)
     {
         if (IsLeaving || !addresses.Contains(_address))
             return false;
@@ -62,7 +62,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
     }
 
     /// <summary>Stops after the delay, so that queued messages can still be sent.</summary>
-    public void EndAfter(TimeSpan time)
+    public void StopAfter(TimeSpan time)
     {
         IsLeaving = true;
         _lifetime.CancelAfter(time);
@@ -101,8 +101,8 @@ internal sealed partial class PeerSender : IAsyncDisposable
         var wasUp = false;
         try
         {
-            var end = new CallEnd(_context.Time);
-            await end.AwaitAsync(token => RunAsync(end, () => wasUp = Opened(), token), ct);
+            var end = new CallWatchdog(_context.Time);
+            await end.RunAsync(token => RunAsync(end, () => wasUp = Opened(), token), ct);
             LogOnce("the remote manager closed the connection");
         }
         catch (Exception) when (ct.IsCancellationRequested)
@@ -111,13 +111,13 @@ internal sealed partial class PeerSender : IAsyncDisposable
         }
         catch (Exception e)
         {
-            LogOnce(PeerException.In(e)?.Message ?? e.Message);
+            LogOnce(PeerException.FindIn(e)?.Message ?? e.Message);
         }
         _isUp = false;
         return wasUp;
     }
 
-    private async Task RunAsync(CallEnd end, Action opened, CancellationToken ct)
+    private async Task RunAsync(CallWatchdog end, Action opened, CancellationToken ct)
     {
         using var stream = new PeerStream(_address, _context.Connector, _context.Options);
         _stream = stream;

@@ -28,12 +28,12 @@ internal sealed class PeerStream : IDisposable
     /// <exception cref="PeerRefusedException">the peer rejected the stream</exception>
     /// <exception cref="HttpRequestException">the connection failed or broke</exception>
     /// <exception cref="IOException">the connection broke</exception>
-    public async Task RunAsync(PeerHello hello, PeerQueue queue, CallEnd end, Action opened, CancellationToken ct)
+    public async Task RunAsync(PeerHello hello, PeerQueue queue, CallWatchdog end, Action opened, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var reading = new CancellationTokenSource();
         var writing = Task.CompletedTask;
-        var content = new PushContent((body, unread) => writing = end.AfterAsync(PushContent.EndFirstAsync(
+        var content = new PushContent((body, unread) => writing = end.WatchBodyAsync(PushContent.WriteBodyAsync(
             ended => WriteAsync(body, hello, queue, ended), reading, unread, lifetime.Token)));
         try
         {
@@ -63,8 +63,8 @@ internal sealed class PeerStream : IDisposable
 
     private async Task<HttpResponseMessage> OpenAsync(PushContent content, Func<Task> end, CancellationToken ct)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        limit.CancelAfter(_options.OpenTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        timeout.CancelAfter(_options.OpenTimeout);
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(PeerHello.Path, UriKind.Relative))
         {
             Version = HttpVersion.Version20,
@@ -73,13 +73,13 @@ internal sealed class PeerStream : IDisposable
         };
         try
         {
-            var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, limit.Token);
+            var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
             if (response.IsSuccessStatusCode)
                 return response;
             using (response)
             {
                 var refusal = new PeerRefusedException(
-                    (int)response.StatusCode, await RefusalText.ReadAsync(response, limit.Token));
+                    (int)response.StatusCode, await RefusalText.ReadAsync(response, timeout.Token));
                 await end();
                 throw refusal;
             }

@@ -7,12 +7,12 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Transport;
 
 /// <summary>Sends messages over one HTTP/2 stream per peer, with mutual TLS.</summary>
-internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncDisposable
+public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncDisposable
 {
     /// <summary>The limit of announced addresses. When it is reached, those of non-members are evicted.</summary>
     private const int MaxAnnounced = 64;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<PeerSender> _replaced = [];
     private volatile ImmutableSortedDictionary<MemberId, PeerSender> _senders =
         ImmutableSortedDictionary<MemberId, PeerSender>.Empty;
@@ -34,9 +34,9 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         context.Lost = lost;
     }
 
-    public void Follow(Membership membership)
+    public void SetPeers(Membership membership)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _membership = membership;
             _announced = _announced.RemoveRange(membership.Removed);
@@ -49,16 +49,16 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     /// learn the leader's address from the log late or never. Also ends any reconnect backoff.
     /// </summary>
     /// <param name="address">ignored unless it is <c>ip:port</c></param>
-    public void Introduce(MemberId member, string address)
+    public void AddAddress(MemberId member, string address)
     {
         if (member == _self || !IPEndPoint.TryParse(address, out var at) || at.Port == 0)
             return;
-        lock (_gate)
+        lock (_lock)
         {
             if (_membership.HasRemoved(member))
                 return;
             if (_announced.GetValueOrDefault(member) != address)
-                Remember(member, address);
+                SetAnnounced(member, address);
         }
         _senders.GetValueOrDefault(member)?.Retry(address);
     }
@@ -70,7 +70,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     public void Suggest(MemberId member, string address)
     {
         if (!LinkTo(member).IsUp)
-            Introduce(member, address);
+            AddAddress(member, address);
     }
 
     /// <summary>Registers an incoming stream. It replaces the peer's earlier format, as versions can change.</summary>
@@ -79,7 +79,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     public IDisposable Connect(MemberId member, int format)
     {
         var connection = new Connection(this, member, format);
-        lock (_gate)
+        lock (_lock)
             _connected = _connected.SetItem(member, connection);
         return connection;
     }
@@ -99,7 +99,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     public async ValueTask DisposeAsync()
     {
         PeerSender[] all;
-        lock (_gate)
+        lock (_lock)
         {
             _ended = true;
             all = [.. _senders.Values, .. _replaced];
@@ -107,7 +107,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         await Task.WhenAll(all.Select(sender => sender.DisposeAsync().AsTask()));
     }
 
-    private void Remember(MemberId member, string address)
+    private void SetAnnounced(MemberId member, string address)
     {
         if (_announced.Count >= MaxAnnounced)
             _announced = _announced.RemoveRange(_announced.Keys.Where(known => _membership.Find(known) is null));
@@ -122,8 +122,8 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         var next = _senders.ToBuilder();
         var others = _membership.Members.Select(member => member.Id).Union(_announced.Keys)
             .Where(id => id != _self && AddressesOf(id).Length > 0).ToArray();
-        foreach (var gone in _senders.Keys.Except(others))
-            RetireSender(next, gone);
+        foreach (var removed in _senders.Keys.Except(others))
+            RetireSender(next, removed);
         foreach (var member in others)
             EnsureSender(next, member);
         _senders = next.ToImmutable();
@@ -137,12 +137,12 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     ];
 
     /// <summary>Keeps a removed member's sender for a while, so that it learns of its removal.</summary>
-    private void RetireSender(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId gone)
+    private void RetireSender(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId removed)
     {
-        if (next[gone].HasEnded)
-            next.Remove(gone);
-        else if (!next[gone].IsLeaving)
-            next[gone].EndAfter(context.Options.RemovalLinger);
+        if (next[removed].HasEnded)
+            next.Remove(removed);
+        else if (!next[removed].IsLeaving)
+            next[removed].StopAfter(context.Options.RemovalLinger);
     }
 
     private void EnsureSender(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId member)
@@ -150,9 +150,9 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         var addresses = AddressesOf(member);
         if (next.TryGetValue(member, out var sender))
         {
-            if (sender.TryFollow(addresses))
+            if (sender.TrySetAddresses(addresses))
                 return;
-            sender.EndAfter(TimeSpan.Zero);
+            sender.StopAfter(TimeSpan.Zero);
             _replaced.Add(sender);
         }
         var route = new PeerRoute(_self, member, _incarnation) { Format = _format };
@@ -166,14 +166,14 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         /// <summary>An earlier stream may end late, and must not unregister the current one.</summary>
         public void Dispose()
         {
-            lock (transport._gate)
+            lock (transport._lock)
                 if (transport._connected.GetValueOrDefault(member) == this)
                     transport._connected = transport._connected.Remove(member);
         }
     }
 }
 
-internal sealed class PeerContext(ClusterConnector connector, TimeProvider time, ILogger logger)
+public sealed class PeerContext(ClusterConnector connector, TimeProvider time, ILogger logger)
 {
     public ClusterConnector Connector { get; } = connector;
 
@@ -183,7 +183,7 @@ internal sealed class PeerContext(ClusterConnector connector, TimeProvider time,
 
     public PeerOptions Options { get; init; } = new();
 
-    public Chance Chance { get; init; } = new();
+    public Randomness Chance { get; init; } = new();
 
     /// <summary>This member's <c>ip:port</c>, announced to peers.</summary>
     public string Address { get; init; } = "";

@@ -28,7 +28,7 @@ public sealed class DockerNetworksLabTests : DockerLab
         });
         Assert.That(await Lab.DockerAsync(1, "exec", sidecar, "cat", "/etc/resolv.conf"), Is.EqualTo("nameserver 10.0.1.1\n"));
 
-        await Engine.KeepNetworksAsync([], default);
+        await Engine.ReconcileNetworksAsync([], default);
         Assert.That(await NetworksAsync(), Does.Contain("my_net").And.Contain("back"), "the task is on them");
         await Engine.RemoveAsync(sidecar, default);
         await Engine.RemoveAsync(id, default);
@@ -42,7 +42,7 @@ public sealed class DockerNetworksLabTests : DockerLab
         await using (await StandInDriver.StartAsync(Lab.EnginePid(1)))
             id = await Engine.PrepareAsync(Next("sleep 1000") with { Networks = [Front] }, default);
         var e = await Failing.Of(() => Engine.StartAsync(id, default));
-        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Unavailable).Or.EqualTo(RuntimeFailure.NotYet), e.Message);
+        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Unavailable).Or.EqualTo(RuntimeFailure.Pending), e.Message);
         await using var driver = await StandInDriver.StartAsync(Lab.EnginePid(1));
         await Lab.DockerAsync(1, "network", "rm", "my_net");
         await Engine.StartAsync(id, default);

@@ -54,9 +54,9 @@ public sealed class DockerRuntimeLabTests : DockerLab
         {
             Shared = [new SharedSource(cache.TaskId, new Dependency("cache") { Network = true, Volumes = true, ReadOnly = true })],
         };
-        Assert.That((await Failing.Of(() => Engine.PrepareAsync(sidecar, default))).Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That((await Failing.Of(() => Engine.PrepareAsync(sidecar, default))).Failure, Is.EqualTo(RuntimeFailure.Pending));
         var id = await Engine.PrepareAsync(cache, default);
-        Assert.That((await Failing.Of(() => Engine.PrepareAsync(sidecar, default))).Failure, Is.EqualTo(RuntimeFailure.NotYet), "it does not run");
+        Assert.That((await Failing.Of(() => Engine.PrepareAsync(sidecar, default))).Failure, Is.EqualTo(RuntimeFailure.Pending), "it does not run");
         await Engine.StartAsync(id, default);
         var ended = await WaitForAsync(await StartAsync(sidecar), seen => seen.State == ContainerState.Exited);
         Assert.That(ended.ExitCode, Is.Zero);
@@ -281,7 +281,7 @@ public sealed class DockerRuntimeLabTests : DockerLab
         await Eventually.Get("nothing that hangs", () => Lab.DockerAsync(1, "top", id), list => !list.Contains("7777"));
         await Engine.StopAsync(id, TimeSpan.Zero, default);
         Assert.That((await Failing.Of(() => Engine.ExecuteAsync(id, ["true"], limit, default))).Failure,
-            Is.Not.EqualTo(RuntimeFailure.NotYet));
+            Is.Not.EqualTo(RuntimeFailure.Pending));
     }
 
     [Test]

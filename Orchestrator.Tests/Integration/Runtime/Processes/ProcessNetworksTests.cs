@@ -47,7 +47,7 @@ public sealed class ProcessNetworksTests
     {
         var task = Joined("ip -o -4 addr; cat /etc/resolv.conf /etc/hosts; echo $PORT $SWARMNET_PORT_80") with
         {
-            OwnPorts = [new PortConfig { Target = 80, Published = 8080 }],
+            NetworkPorts = [new PortConfig { Target = 80, Published = 8080 }],
         };
         task = task with { Container = task.Container with { Hosts = ["10.9.9.9 db"] } };
         await _host.RunAsync(task);
@@ -83,10 +83,10 @@ public sealed class ProcessNetworksTests
     public async Task A_task_that_cannot_join_is_not_started_and_the_next_attempt_is_a_new_one()
     {
         var marks = Path.Combine(_host.DataDir, "marks");
-        _beforeJoin = () => throw new RuntimeException(RuntimeFailure.NotYet, "the router is not there yet");
+        _beforeJoin = () => throw new RuntimeException(RuntimeFailure.Pending, "the router is not there yet");
         var id = await _host.Runtime.PrepareAsync(Joined($"echo up >>{marks}; exec sleep 1000"), default);
         var e = await Failing.Of(() => _host.Runtime.StartAsync(id, default));
-        Assert.That((e.Failure, e.Message), Is.EqualTo((RuntimeFailure.NotYet, "the router is not there yet")));
+        Assert.That((e.Failure, e.Message), Is.EqualTo((RuntimeFailure.Pending, "the router is not there yet")));
         Assert.That((await _host.Runtime.InspectAsync(id, default))!.State, Is.EqualTo(ContainerState.Created));
         _beforeJoin = () => Task.CompletedTask;
         await _host.Runtime.StartAsync(id, default);
@@ -163,11 +163,11 @@ public sealed class ProcessNetworksTests
         };
         var e = await Failing.Of(() => _host.Runtime.PrepareAsync(sidecar, default));
         Assert.That((e.Failure, e.Message),
-            Is.EqualTo((RuntimeFailure.NotYet, "waiting for web to run on this node: this task shares its network")));
+            Is.EqualTo((RuntimeFailure.Pending, "waiting for web to run on this node: this task shares its network")));
         await _host.Runtime.PrepareAsync(task, default);
         await _host.Runtime.PrepareAsync(sidecar, default);
         e = await Failing.Of(() => _host.Runtime.StartAsync(sidecar.TaskId.Value, default));
-        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.NotYet), "it does not run yet");
+        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Pending), "it does not run yet");
         await _host.Runtime.StartAsync(task.TaskId.Value, default);
         await _host.RunAsync(sidecar);
         Assert.That(await _host.LogAsync(sidecar.TaskId.Value), Does.Contain("10.0.1.5").And.EndWith("nameserver 10.0.1.1\n"));
@@ -255,7 +255,7 @@ public sealed class ProcessNetworksTests
         using var process = Process.Start(file, args);
         await process.WaitForExitAsync();
         if (process.ExitCode != 0)
-            throw new RuntimeException(RuntimeFailure.NotYet, $"{file} ended with {process.ExitCode}");
+            throw new RuntimeException(RuntimeFailure.Pending, $"{file} ended with {process.ExitCode}");
     }
 
     private static string? Space(int pid, string kind) => new FileInfo($"/proc/{pid}/ns/{kind}").LinkTarget;

@@ -104,7 +104,7 @@ public sealed class ProcessVolumeTests
         Assert.That(end, Is.EqualTo(new ExecResult(0, "inside")));
 
         var failure = (await Assert.ThrowsAsync<RuntimeException>(() => _host.Runtime.RemoveVolumeAsync(Data, default)))!;
-        Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.Pending));
         Assert.That(await _host.Runtime.FindVolumeUserAsync(Data, default), Is.EqualTo(id));
         await _host.Runtime.StopAsync(id, TimeSpan.Zero, default);
         Assert.That(await _host.Runtime.FindVolumeUserAsync(Data, default), Is.Null);
@@ -141,7 +141,7 @@ public sealed class ProcessVolumeTests
         Assert.That(started.Message, Does.Contain("volume data was deleted"));
         var next = With("true", Volume(_top)) with { RequiredVolumes = [Data] };
         var waiting = (await Assert.ThrowsAsync<RuntimeException>(() => _host.Runtime.PrepareAsync(next, default)))!;
-        Assert.That(waiting.Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That(waiting.Failure, Is.EqualTo(RuntimeFailure.Pending));
         Assert.That(await _host.Runtime.LocateVolumeAsync(Data, default), Is.Null);
     }
 

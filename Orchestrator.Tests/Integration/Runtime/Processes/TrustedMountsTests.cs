@@ -16,7 +16,7 @@ public sealed class TrustedMountsTests
         await task.ExpectAsync("ready");
 
         using var mounts = TaskNamespaces.OpenTrustedMounts(task.Pid);
-        string[] words = [.. NamespaceEntry.Into(task.Pid, mounts, "/"), "readlink", "/proc/self/ns/mnt"];
+        string[] words = [.. Nsenter.Prefix(task.Pid, mounts, "/"), "readlink", "/proc/self/ns/mnt"];
         var result = await Programs.RunAsync(new ProcessStartInfo(words[0], words[1..]));
 
         var expected = new FileInfo($"/proc/{(isTrusted ? task.Pid : Environment.ProcessId)}/ns/mnt").LinkTarget;

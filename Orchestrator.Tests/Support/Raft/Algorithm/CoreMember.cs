@@ -102,7 +102,7 @@ internal sealed class CoreMember
             _trace(read.Index == 0 ? $"{Id} refuses read {read.Ticket}" : $"{Id} may answer read {read.Ticket} at {read.Index}");
         Refused.AddRange(ready.Refused);
         foreach (var refused in ready.Refused)
-            _trace($"{Id} hears that command {refused.Ticket} was refused: {refused.Why}");
+            _trace($"{Id} hears that command {refused.Ticket} was refused: {refused.Reason}");
         foreach (var read in ready.SnapshotReads)
             Answer(read);
         if (ready.WantsSnapshot)

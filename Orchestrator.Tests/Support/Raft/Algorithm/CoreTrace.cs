@@ -44,7 +44,7 @@ internal static class CoreTrace
         Message.Append append => $"Append behind {Describe(append.Previous)} {Describe(append.Entries)}"
             + $" commit {append.Commit}" + (append.ReadRound == 0 ? "" : $" round {append.ReadRound}"),
         Message.AppendReply reply => (reply.Accepted
-            ? $"has {Describe(reply.Match)}" : $"lacks {reply.Refused}, try {Describe(reply.Match)}")
+            ? $"has {Describe(reply.Match)}" : $"lacks {reply.Rejected}, try {Describe(reply.Match)}")
             + (reply.ReadRound == 0 ? "" : $" round {reply.ReadRound}"),
         Message.SnapshotChunk chunk => $"Snapshot {Describe(chunk.Position)} bytes {chunk.Offset}.."
             + $"{chunk.Offset + chunk.Bytes.Length} of {chunk.Total}",
@@ -52,7 +52,7 @@ internal static class CoreTrace
             + (reply.Installed ? "is in place" : $"wanted from byte {reply.Next}"),
         Message.TimeoutNow => "TimeoutNow",
         Message.Forward forward => $"Forward {forward.Ticket} {Encoding.UTF8.GetString(forward.Command.Span)}",
-        Message.ForwardRefused refused => $"refuses {refused.Ticket}: {refused.Why}",
+        Message.ForwardRefused refused => $"refuses {refused.Ticket}: {refused.Reason}",
         Message.ReadIndex read => $"ReadIndex {read.Ticket}?",
         Message.ReadIndexReply reply => $"ReadIndex {reply.Ticket}: {reply.Index}",
         _ => throw new UnreachableException(),

@@ -43,7 +43,7 @@ internal sealed class FakeEngine : IAsyncDisposable
     public EngineClient Client(double answerSeconds = 10, TimeProvider? time = null) =>
         new(DockerEndpoint.Parse(Endpoint), time ?? TimeProvider.System)
         {
-            AnswerTimeout = TimeSpan.FromSeconds(answerSeconds),
+            ResponseTimeout = TimeSpan.FromSeconds(answerSeconds),
         };
 
     public async ValueTask DisposeAsync()

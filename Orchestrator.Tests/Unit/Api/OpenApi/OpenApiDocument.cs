@@ -62,7 +62,7 @@ internal static class OpenApiDocument
         operation["tags"] = new JsonArray((JsonNode)permission.Kind);
         operation["x-permission"] = permission.ToString();
         var parameters = new JsonArray([.. row.Parameters.Select(parameter => Parameter(parameter, endpoint))]);
-        if (endpoint.Metadata.GetMetadata<AnswersAlways>() is null
+        if (endpoint.Metadata.GetMetadata<SkipsReadBarrier>() is null
             && (row.Method == "GET" || endpoint.Metadata.GetMetadata<OnlyReads>() is not null))
             parameters.Add(Reference("parameters/consistency"));
         if (parameters.Count > 0)

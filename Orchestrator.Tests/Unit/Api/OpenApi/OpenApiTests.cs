@@ -124,7 +124,7 @@ public sealed class OpenApiTests
     /// <summary>Every object is named "web", so that one value fits all path parameters.</summary>
     private async Task PopulateAsync()
     {
-        _host.Context.Page = new("http://localhost/", () => null);
+        _host.Context.WebUi = new("http://localhost/", () => null);
         _host.Context.Manager = _host.Context.Manager! with { Stats = new FixedStats() };
         _host.Node.Facts = new HostFacts { Disk = new DiskFacts { Directory = "/data", Error = "gone" }, Engine = new EngineFacts() };
         var node = ApiHost.SampleNode("node2", "web");
@@ -170,7 +170,7 @@ public sealed class OpenApiTests
         var hook = _host.State.Hooks.Values.Single();
         await _host.ApplyAsync(Change.Update(hook with
         {
-            Progress = hook.Progress with { Stuck = new HookDelivery { Event = "task.failed", Outcome = HookOutcome.Waiting, Tries = 1 } },
+            Progress = hook.Progress with { Blocking = new HookDelivery { Event = "task.failed", Outcome = HookOutcome.Waiting, Attempts = 1 } },
         }));
     }
 

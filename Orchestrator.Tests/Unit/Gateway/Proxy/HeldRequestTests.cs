@@ -249,8 +249,8 @@ internal sealed class HeldRequestTests
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var watch = new DemandWatch(control, new FakeTimeProvider(), () => changed.TrySetResult());
-            await watch.FollowAsync([1], life.Token);
-            await (previous?.EndAsync() ?? Task.CompletedTask).WaitAsync(Eventually.Patience);
+            await watch.ConnectAsync([1], life.Token);
+            await (previous?.WaitForEndAsync() ?? Task.CompletedTask).WaitAsync(Eventually.Patience);
             Assert.That(watch.IsUrgent, Is.False);
             held.Announce(Shop);
             await changed.Task.WaitAsync(Eventually.Patience);
@@ -259,7 +259,7 @@ internal sealed class HeldRequestTests
             previous = watch;
         }
         await life.CancelAsync();
-        await Task.WhenAll(serving, previous!.EndAsync());
+        await Task.WhenAll(serving, previous!.WaitForEndAsync());
         Directory.Delete(directory, recursive: true);
     }
 

@@ -150,9 +150,9 @@ internal sealed class TrafficPolicyTests
     public void The_rate_table_is_bounded_and_recovers()
     {
         var time = new FakeTimeProvider();
-        var rates = new ClientRates(1, TimeSpan.FromMinutes(1), time);
-        var allowed = Enumerable.Range(0, ClientRates.MaxClients + 10).Count(client => rates.Take($"{client}", time.GetTimestamp()) is null);
-        Assert.That(allowed, Is.EqualTo(ClientRates.MaxClients + 1));
+        var rates = new ClientRateLimiter(1, TimeSpan.FromMinutes(1), time);
+        var allowed = Enumerable.Range(0, ClientRateLimiter.MaxClients + 10).Count(client => rates.Take($"{client}", time.GetTimestamp()) is null);
+        Assert.That(allowed, Is.EqualTo(ClientRateLimiter.MaxClients + 1));
         time.Advance(TimeSpan.FromMinutes(1));
         Assert.That((rates.Take("a", time.GetTimestamp()), rates.Take("b", time.GetTimestamp())), Is.EqualTo(((TimeSpan?)null, (TimeSpan?)null)));
     }

@@ -69,7 +69,7 @@ public sealed class LeaderRuleTests
         one.Says();
         one.Acknowledged(2, Two);
         one.Acknowledged(1, Two);
-        one.Hears(new Message.AppendReply(Two, Self, 1, Accepted: false, default, 0) { Refused = 1 });
+        one.Hears(new Message.AppendReply(Two, Self, 1, Accepted: false, default, 0) { Rejected = 1 });
         Assert.That(one.Core.Progress.Single(progress => progress.Id == Two).Match, Is.EqualTo(2));
     }
 
@@ -168,7 +168,7 @@ public sealed class LeaderRuleTests
             // The leader ignores appends from its own term, which has no other leader, and from older terms.
             one.Hears(new Message.Append(from, Self, 2, default, [Entry(1, 2)], Commit: 1, ReadRound: 0));
             one.Hears(new Message.Append(from, Self, 1, default, [Entry(1, 1)], Commit: 1, ReadRound: 0));
-            one.Hears(new Message.AppendReply(from, Self, 2, Accepted: false, default, 0) { Refused = 2 });
+            one.Hears(new Message.AppendReply(from, Self, 2, Accepted: false, default, 0) { Rejected = 2 });
         }
         one.Flushes();
         Assert.That((one.Core.Role, one.Core.LastPosition), Is.EqualTo((RaftRole.Leader, before)));

@@ -55,7 +55,7 @@ public sealed class LogRuleTests
     {
         var one = Follower(term: 4, Entry(1, 1), Entry(2, 2), Entry(3, 2), Entry(4, 2));
         var reply = (Message.AppendReply)one.Hears(Append(4, new LogPosition(4, 3))).Single();
-        Assert.That((reply.Accepted, reply.Refused, reply.Match), Is.EqualTo((false, 4UL, new LogPosition(3, 2))));
+        Assert.That((reply.Accepted, reply.Rejected, reply.Match), Is.EqualTo((false, 4UL, new LogPosition(3, 2))));
         reply = (Message.AppendReply)one.Hears(Append(4, new LogPosition(3, 1))).Single();
         Assert.That(reply.Match, Is.EqualTo(new LogPosition(1, 1)), "a whole term is skipped");
     }

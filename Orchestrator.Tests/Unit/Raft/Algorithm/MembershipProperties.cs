@@ -18,7 +18,7 @@ public sealed class MembershipProperties
         var values = reached.Select(value => (ulong)value).ToArray();
         var expected = values.Append(0UL).Where(value => value == 0
             || values.Count(other => other >= value) > values.Length / 2).Max();
-        Assert.That(Quorum.Agreed(values.ToArray()), Is.EqualTo(expected));
+        Assert.That(Quorum.MajorityValue(values.ToArray()), Is.EqualTo(expected));
     }
 
     [Test]

@@ -103,7 +103,7 @@ public sealed class EncryptionTests
     [Test]
     public void No_message_shows_a_key()
     {
-        var key = LogKey.Make(bytes => bytes.Fill(0xAB));
+        var key = LogKey.Create(bytes => bytes.Fill(0xAB));
         Assert.That($"{key}", Is.EqualTo(typeof(LogKey).FullName));
         Assert.That(key.Id.ToString("x"), Does.Not.Contain("abab"));
     }

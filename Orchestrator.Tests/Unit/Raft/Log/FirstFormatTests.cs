@@ -34,7 +34,7 @@ public sealed class FirstFormatTests
             Assert.That(bench.State.HardState, Is.EqualTo(new HardState(1, StorageBench.Member.Id)));
             Assert.That(bench.State.Snapshot, Is.EqualTo(new LogPosition(3, 1)));
             Assert.That(Encoding.UTF8.GetString(bench.Snapshot!.State.Span), Is.EqualTo("three"));
-            Assert.That(bench.State.Membership.Members, Is.EqualTo(StorageBench.Member.First.Members));
+            Assert.That(bench.State.Membership.Members, Is.EqualTo(StorageBench.Member.Initial.Members));
             Assert.That(bench.Texts, Is.EqualTo(new[] { "a", "b", "c", "d", "e" }));
             Assert.That(bench.Storage.ReadChunk(new LogPosition(2, 1), 0, 1000), Is.Not.Null);
         }

@@ -343,7 +343,7 @@ public sealed class SnapshotTests
         File.Delete(path + DataFiles.DamagedSuffix);
     }
 
-    private static Message.SnapshotChunk Chunk(long offset, SnapshotPiece piece) =>
+    private static Message.SnapshotChunk Chunk(long offset, ChunkData piece) =>
         new(new MemberId(8), new MemberId(7), Sent.Term, Sent, offset, piece.Total, piece.Bytes)
         {
             Membership = piece.Membership,

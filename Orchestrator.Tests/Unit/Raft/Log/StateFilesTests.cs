@@ -28,7 +28,7 @@ public sealed class StateFilesTests
         Assert.That(read.IsFirstFormat, Is.False);
         Assert.That(read.Member.HardState, Is.EqualTo(new HardState(8, new MemberId(5))));
         Assert.That((read.Member.Id, read.Member.Node), Is.EqualTo((StorageBench.Member.Id, "node-1")));
-        Assert.That(read.Member.First.Members, Is.EqualTo(StorageBench.Member.First.Members));
+        Assert.That(read.Member.Initial.Members, Is.EqualTo(StorageBench.Member.Initial.Members));
         Damages.EachByte(Path.Combine(_directory.Path, DataFiles.HardState), at =>
             Assert.That(() => file.Load(StorageBench.Member), Throws.TypeOf<LogException>(), $"byte {at} went unnoticed"));
     }

@@ -18,7 +18,7 @@ internal sealed class StorageBench : IDisposable
         Id = new MemberId(7),
         Node = "node-1",
         HardState = new HardState(3, new MemberId(7)),
-        First = Alone(7),
+        Initial = Alone(7),
     };
 
     public RaftStorage Storage => _opened.Storage;
@@ -33,7 +33,7 @@ internal sealed class StorageBench : IDisposable
     {
         Directory = directory,
         Node = Member.Node,
-        IfNew = new NewMember(Member.Id, Member.First),
+        IfNew = new NewMember(Member.Id, Member.Initial),
     };
 
     public static StorageBench Open(RaftStorageOptions options, ILogDisk? disk = null) =>

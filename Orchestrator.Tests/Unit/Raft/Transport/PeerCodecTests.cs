@@ -26,7 +26,7 @@ public sealed class PeerCodecTests
         new Message.Append(From, To, 5, new LogPosition(9, 4),
             [new LogEntry(10, 5, EntryKind.Empty, default), new LogEntry(11, 5, EntryKind.Command, new byte[] { 1, 2 })], 8, 77),
         new Message.AppendReply(From, To, 5, true, new LogPosition(11, 5), 77),
-        new Message.AppendReply(From, To, 5, false, new LogPosition(3, 2), 0) { Refused = 9 },
+        new Message.AppendReply(From, To, 5, false, new LogPosition(3, 2), 0) { Rejected = 9 },
         new Message.SnapshotChunk(From, To, 5, new LogPosition(100, 4), 3, 5, new byte[] { 4, 5 }) { Membership = Members },
         new Message.SnapshotReply(From, To, 5, new LogPosition(100, 4), 5, true),
         new Message.TimeoutNow(From, To, 5),
@@ -84,8 +84,8 @@ public sealed class PeerCodecTests
     [Test]
     public void An_unknown_refusal_reason_is_read_as_NoLeader()
     {
-        var frame = new PeerFrame { Kind = PeerFrameKind.ForwardRefused, Why = 99 };
-        Assert.That(((Message.ForwardRefused)PeerCodec.ToMessage(frame, From, To)!).Why, Is.EqualTo(ProposeResult.NoLeader));
+        var frame = new PeerFrame { Kind = PeerFrameKind.ForwardRefused, Reason = 99 };
+        Assert.That(((Message.ForwardRefused)PeerCodec.ToMessage(frame, From, To)!).Reason, Is.EqualTo(ProposeResult.NoLeader));
     }
 
     /// <summary>Records compare arrays by reference, so the tests compare this serialized form.</summary>

@@ -94,7 +94,7 @@ internal sealed class PeerHost : IAsyncDisposable
     /// <param name="format">The newest command format that this host advertises.</param>
     public void Attach(int format = 0) => Transport.Attach(Id, incarnation: 7, format, member => _lost.Writer.TryWrite(member));
 
-    public void Follow(params PeerHost[] others) => Transport.Follow(new Membership
+    public void Follow(params PeerHost[] others) => Transport.SetPeers(new Membership
     {
         Incarnation = 7, Members = [.. others.Select(other => other.AsMember)],
     });

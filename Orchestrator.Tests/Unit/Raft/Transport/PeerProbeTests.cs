@@ -44,7 +44,7 @@ public sealed class PeerProbeTests
         };
         var answer = await AskAsync(_prober, ct);
         Assert.That(answer!.Links.Reached, Is.EqualTo((ulong[])[0xA]));
-        Assert.That(answer.Ahead, Is.EqualTo(TimeSpan.FromHours(1)).Within(TimeSpan.FromMinutes(2)));
+        Assert.That(answer.ClockOffset, Is.EqualTo(TimeSpan.FromHours(1)).Within(TimeSpan.FromMinutes(2)));
         Assert.That(answer.RoundTrip, Is.GreaterThan(TimeSpan.Zero));
     }
 
@@ -64,9 +64,9 @@ public sealed class PeerProbeTests
         Assert.That(await AskAsync(_prober, ct), Is.Null);
         await _target.CloseAsync();
         Assert.That(await AskAsync(_prober, ct), Is.Null);
-        Assert.That(await new PeerProbe(_prober.Connector, TimeProvider.System).AskAsync("", ct), Is.Null);
+        Assert.That(await new PeerProbe(_prober.Connector, TimeProvider.System).QueryAsync("", ct), Is.Null);
     }
 
     private Task<ProbedPeer?> AskAsync(PeerHost from, CancellationToken ct) =>
-        new PeerProbe(from.Connector, TimeProvider.System).AskAsync(_target.Address, ct);
+        new PeerProbe(from.Connector, TimeProvider.System).QueryAsync(_target.Address, ct);
 }

@@ -71,9 +71,9 @@ public sealed class PeerTransportTests
         await _a.ListenAsync();
         _b.Attach();
         foreach (var useless in new[] { "", "nonsense", "127.0.0.1", "127.0.0.1:0" })
-            _b.Transport.Introduce(_a.Id, useless);
+            _b.Transport.AddAddress(_a.Id, useless);
         Assert.That(_b.Transport.LinkTo(_a.Id).Problem, Is.EqualTo("the manager's address is unknown"));
-        _b.Transport.Introduce(_a.Id, _a.Address);
+        _b.Transport.AddAddress(_a.Id, _a.Address);
         await _b.SendUntilReceivedAsync(_a, ct);
     }
 
@@ -82,12 +82,12 @@ public sealed class PeerTransportTests
     {
         await _a.ListenAsync();
         _b.Attach();
-        _b.Transport.Follow(new Membership
+        _b.Transport.SetPeers(new Membership
         {
             Incarnation = 7, Members = [_a.AsMember with { Address = "127.0.0.1:1" }],
         });
         await _b.UntilLinkAsync(_a, link => link.Problem.Contains("cannot reach", StringComparison.Ordinal), ct);
-        _b.Transport.Introduce(_a.Id, _a.Address);
+        _b.Transport.AddAddress(_a.Id, _a.Address);
         await _b.SendUntilReceivedAsync(_a, ct);
     }
 
@@ -103,7 +103,7 @@ public sealed class PeerTransportTests
         patient.Follow(_a);
         await patient.UntilLinkAsync(_a, link => link.Problem.Contains("cannot reach", StringComparison.Ordinal), ct);
         await _a.ListenAsync(isElsewhere ? 0 : port);
-        patient.Transport.Introduce(_a.Id, _a.Address);
+        patient.Transport.AddAddress(_a.Id, _a.Address);
         await patient.SendUntilReceivedAsync(_a, ct);
     }
 

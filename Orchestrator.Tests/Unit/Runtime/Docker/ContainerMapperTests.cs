@@ -127,7 +127,7 @@ public sealed class ContainerMapperTests
     {
         var task = RuntimeTasks.Task("t1", new ContainerSpec { Image = "x", Dns = new DnsConfig { Search = ["a"] } }) with
         {
-            ResolverFile = "/data/resolv/t1", OwnPorts = [new PortConfig { Target = 80, Published = 8080 }],
+            ResolverFile = "/data/resolv/t1", NetworkPorts = [new PortConfig { Target = 80, Published = 8080 }],
         };
         var body = ContainerMapper.Map(task, Api);
         Assert.That(body.HostConfig!.Binds, Is.EqualTo(new[] { "/data/resolv/t1:/etc/resolv.conf:ro,z" }));
@@ -156,7 +156,7 @@ public sealed class ContainerMapperTests
     public void Sharing_only_volumes_does_not_share_resolv_conf(bool network, string expected)
     {
         var host = new Engine.HostConfig();
-        ContainerMapper.Share(host, [new SharedContainer(
+        ContainerMapper.AddShared(host, [new SharedContainer(
             new Dependency("cache") { Network = network, Volumes = true, ReadOnly = true }, "c1",
             [
                 new Engine.MountPoint { Type = "bind", Source = "/data/resolv/t1", Destination = "/etc/resolv.conf" },

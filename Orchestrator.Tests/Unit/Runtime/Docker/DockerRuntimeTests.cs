@@ -120,7 +120,7 @@ public sealed class DockerRuntimeTests
             Shared = [new SharedSource(new TaskId("t1"), new Dependency("cache") { Network = true, Volumes = true, ReadOnly = true })],
         };
         var e = await Failing.Of(() => runtime.PrepareAsync(task, default));
-        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Pending));
         Assert.That(e.Message, Does.Contain("waiting for cache to run on this node: this task shares its network and volumes"));
         runs = true;
         Assert.That(await runtime.PrepareAsync(task, default), Is.EqualTo("c2"));

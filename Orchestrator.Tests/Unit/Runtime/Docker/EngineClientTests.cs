@@ -58,7 +58,7 @@ public sealed class EngineClientTests
         await using var engine = await FakeEngine.StartAsync(
             context => context.Json("[{\"Id\":\"sha256:1\",\"Created\":-62167219200}]"));
         using var client = engine.Client();
-        var e = await Failing.Of(() => client.AskAsync(
+        var e = await Failing.Of(() => client.RequestAsync(
             (docker, token) => docker.Images.ListImagesAsync(new(), token), default));
         Assert.That(e.Message, Does.Contain("cannot parse the response"));
     }
@@ -193,5 +193,5 @@ public sealed class EngineClientTests
     }
 
     private static Task<SystemInfoResponse> InfoAsync(EngineClient client, CancellationToken ct) =>
-        client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        client.RequestAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
 }

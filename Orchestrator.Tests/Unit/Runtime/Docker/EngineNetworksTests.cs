@@ -32,7 +32,7 @@ public sealed class EngineNetworksTests
         Assert.That(Options(created, "my_net"), Is.EqualTo(Front.Attachment));
         Assert.That(Options(created, "back"), Is.EqualTo(Back.Attachment));
         Assert.That(_engine.Connects, Is.EqualTo(atOnce ? [] : new[] { $"back {id} {Back.Attachment}" }));
-        Assert.That(created["Labels"]![LabelNames.Joins] is null, Is.EqualTo(atOnce));
+        Assert.That(created["Labels"]![LabelNames.PendingNetworks] is null, Is.EqualTo(atOnce));
     }
 
     [Test]
@@ -52,8 +52,8 @@ public sealed class EngineNetworksTests
     {
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        await runtime.KeepNetworksAsync([Front], default);
-        await runtime.KeepNetworksAsync([Front with { Id = new NetworkId("net9") }], default);
+        await runtime.ReconcileNetworksAsync([Front], default);
+        await runtime.ReconcileNetworksAsync([Front with { Id = new NetworkId("net9") }], default);
         Assert.That((string?)_engine.Network("my_net")!["Labels"]![LabelNames.NetworkId], Is.EqualTo("net9"));
     }
 
@@ -100,7 +100,7 @@ public sealed class EngineNetworksTests
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
         await runtime.PrepareAsync(Task("t1", Front), default);
         Assert.That((string?)_engine.Containers.Single()["HostConfig"]!["NetworkMode"], Is.EqualTo("my_net-net1"));
-        await runtime.KeepNetworksAsync([], default);
+        await runtime.ReconcileNetworksAsync([], default);
         Assert.That((string?)_engine.Network("my_net")!["Driver"], Is.EqualTo("bridge"));
     }
 
@@ -140,8 +140,8 @@ public sealed class EngineNetworksTests
         _engine.Networks.Clear();
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
         var id = (await runtime.ListAsync(default)).Single().ContainerId;
-        Assert.That((await Failing.Of(() => runtime.StartAsync(id, default))).Failure, Is.EqualTo(RuntimeFailure.NotYet));
-        await runtime.KeepNetworksAsync([Front with { Attachment = "" }], default);
+        Assert.That((await Failing.Of(() => runtime.StartAsync(id, default))).Failure, Is.EqualTo(RuntimeFailure.Pending));
+        await runtime.ReconcileNetworksAsync([Front with { Attachment = "" }], default);
         await runtime.StartAsync(id, default);
     }
 
@@ -150,10 +150,10 @@ public sealed class EngineNetworksTests
     {
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        await runtime.KeepNetworksAsync([Front, Back], default);
+        await runtime.ReconcileNetworksAsync([Front, Back], default);
         Assert.That(Names(), Is.EqualTo(new[] { "my_net", "back" }));
         var id = await runtime.PrepareAsync(Task("t1", Front), default);
-        await runtime.KeepNetworksAsync([], default);
+        await runtime.ReconcileNetworksAsync([], default);
         Assert.That(Names(), Is.EqualTo(new[] { "my_net" }));
         await runtime.RemoveAsync(id, default);
         Assert.That(Names(), Is.Empty);

@@ -24,7 +24,7 @@ public sealed class EngineSecurityTests
 
     [Test]
     public void The_image_of_a_restricted_task_cannot_name_networks_to_join() => Assert.That(
-        ContainerMapper.Map(RuntimeTasks.Task("t1") with { Privileges = new() { Restrictions = HostRestrictions.NoHostVolumes } }, Api).Labels![LabelNames.Joins],
+        ContainerMapper.Map(RuntimeTasks.Task("t1") with { Privileges = new() { Restrictions = HostRestrictions.NoHostVolumes } }, Api).Labels![LabelNames.PendingNetworks],
         Is.EqualTo("{}"));
 
     [TestCase("""{"Driver":"local","Options":null}""", "data", true)]

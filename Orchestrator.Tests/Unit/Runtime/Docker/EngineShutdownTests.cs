@@ -46,9 +46,9 @@ internal sealed class EngineShutdownTests
         var ended = new ContainerObservation("c", new TaskId("t"), ContainerState.Exited) { StartedAt = At(95), FinishedAt = At(100) };
         var shutdown = new EngineShutdown(client, time);
         if (before is { } wasEnabled)
-            shutdown.NoteLiveRestore(wasEnabled);
+            shutdown.SetLiveRestore(wasEnabled);
         time.Advance(TimeSpan.FromSeconds(20));
-        shutdown.NoteLiveRestore(liveRestore);
-        return await shutdown.HasEndedAsync(ended, CancellationToken.None);
+        shutdown.SetLiveRestore(liveRestore);
+        return await shutdown.EndedWithEngineAsync(ended, CancellationToken.None);
     }
 }

@@ -54,8 +54,8 @@ public sealed class ImagePullerTests
         }
         if (!answers)
         {
-            await clock.UntilTimerAsync(client.AnswerTimeout);
-            clock.Advance(client.AnswerTimeout);
+            await clock.UntilTimerAsync(client.ResponseTimeout);
+            clock.Advance(client.ResponseTimeout);
             Assert.That((await Failing.Of(() => pull)).Failure, Is.EqualTo(RuntimeFailure.Unavailable));
             return;
         }

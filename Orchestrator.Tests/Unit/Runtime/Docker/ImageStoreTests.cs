@@ -28,7 +28,7 @@ public sealed class ImageStoreTests
         await using var engine = await FakeEngine.StartAsync(RespondAsync);
         using var client = engine.Client(time: _time);
         var store = Store(client);
-        store.NoteEngine(new SystemInfoResponse
+        store.SetEngineInfo(new SystemInfoResponse
         {
             DriverStatus = [["driver-type", "io.containerd.snapshotter.v1"]], Containerd = new() { Address = socket },
         });
@@ -43,7 +43,7 @@ public sealed class ImageStoreTests
         var store = Store(client);
         await Assert.ThatAsync(() => store.TrackPullAsync("app:1", PullAsync, default), Throws.InstanceOf<RuntimeException>());
         await ReconcileAsync(store, "app:1");
-        Assert.That(new ImageLedger(Ledger, NullLogger.Instance).Entries.Single().Id, Is.EqualTo("new"));
+        Assert.That(new ImageRecords(Ledger, NullLogger.Instance).Entries.Single().Id, Is.EqualTo("new"));
 
         Task<string> PullAsync()
         {
@@ -73,12 +73,12 @@ public sealed class ImageStoreTests
     public async Task The_containerd_store_has_the_lowest_layers_of_a_recorded_image(string id, string layers, int present)
     {
         LayerBlob[] blobs = [new("a", "tar", "x", 1), new("b", "tar", "y", 2)];
-        new ImageLedger(Ledger, NullLogger.Instance).Update(_ =>
+        new ImageRecords(Ledger, NullLogger.Instance).Update(_ =>
             [new("old:1", "new", default), new("app:1", id, default, Blobs: blobs)]);
         await using var engine = await FakeEngine.StartAsync(RespondAsync);
         using var client = engine.Client(time: _time);
         var store = Store(client);
-        store.NoteEngine(new SystemInfoResponse { DriverStatus = [["driver-type", "io.containerd.snapshotter.v1"]] });
+        store.SetEngineInfo(new SystemInfoResponse { DriverStatus = [["driver-type", "io.containerd.snapshotter.v1"]] });
         _inspectStatus = 200;
         Assert.That(
             await store.CountPresentLayersAsync("app:2@" + PushedReference.DigestOf([]), [.. layers.Split(' ')], default),
@@ -90,7 +90,7 @@ public sealed class ImageStoreTests
     {
         await using var engine = await FakeEngine.StartAsync(http => http.Hang());
         using var client = engine.Client(time: _time);
-        var saving = new ImageCalls(client, _time).SaveAsync("app:1", Stream.Null, default);
+        var saving = new EngineImages(client, _time).SaveAsync("app:1", Stream.Null, default);
         await Eventually.True("the request", () => engine.Requests.Any(line => line.Contains("/get", StringComparison.Ordinal)));
         _time.Advance(TimeSpan.FromMinutes(10));
         await Assert.ThatAsync(() => saving.WaitAsync(Eventually.Patience), Throws.TypeOf<IOException>().With.Message.Contains("stalled"));

@@ -36,7 +36,7 @@ internal sealed class ImageUserTests
     private static string Resolve(string user, string ofImage, bool isNonRoot)
     {
         var task = RuntimeTasks.Task("t", new() { Image = "a", User = user }) with { Privileges = new() { RunAsNonRoot = isNonRoot } };
-        Assert.That(ImageUser.Matters(task));
+        Assert.That(ImageUser.IsNeeded(task));
         return ImageUser.Resolve(task, new Engine.ImageInspectResponse { Config = new() { User = ofImage } });
     }
 }

@@ -27,7 +27,7 @@ public sealed class PrivateLayerTests(string driver)
         _engine = await FakeEngine.StartAsync(RespondAsync);
         _client = _engine.Client();
         _store = new ImageStore(_client, _ledger, TimeProvider.System, NullLogger.Instance);
-        _store.NoteEngine(new SystemInfoResponse { DriverStatus = [["driver-type", driver]] });
+        _store.SetEngineInfo(new SystemInfoResponse { DriverStatus = [["driver-type", driver]] });
         Assert.That(await ImportAsync("red", [Red], [Red], 0));
     }
 

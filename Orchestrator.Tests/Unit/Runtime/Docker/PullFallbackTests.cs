@@ -26,7 +26,7 @@ public sealed class PullFallbackTests
         var fallback = new PullFallback(_time);
         _copies.Writer.TryWrite("");
         var running = RunAsync(fallback);
-        fallback.NoteProgress("app");
+        fallback.ReportProgress("app");
         await _time.UntilTimerAsync(TimeSpan.FromSeconds(30));
         _time.Advance(TimeSpan.FromSeconds(30));
         Assert.That(await running, Is.Empty);

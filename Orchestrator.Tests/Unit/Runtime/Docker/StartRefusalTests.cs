@@ -17,7 +17,7 @@ public sealed class StartRefusalTests
     public async Task A_task_that_shares_a_network_waits_for_its_owner(int status, string message, string? owner)
     {
         var e = await RefuseAsync(status, message, "\"NetworkMode\":\"container:owner\"", owner);
-        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.NotYet));
+        Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Pending));
         Assert.That(e.Message, Does.Contain(message));
     }
 

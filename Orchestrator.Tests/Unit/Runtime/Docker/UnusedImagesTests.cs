@@ -48,11 +48,11 @@ public sealed class UnusedImagesTests
         Removed([new(Version, Id, default, Pushed, OwnsTag: true)], [Listed("app:1", Version)], isPinned ? Pushed : "app:1"),
         Is.Empty);
 
-    private static LedgerEntry Pulled(string name, int minute = 0) => new(name, Id, DateTimeOffset.UnixEpoch.AddMinutes(minute));
+    private static ImageRecord Pulled(string name, int minute = 0) => new(name, Id, DateTimeOffset.UnixEpoch.AddMinutes(minute));
 
     private static ImagesListResponse Listed(params string[] tags) =>
         new() { ID = Id, RepoTags = tags, RepoDigests = [$"nginx@{Digest}"] };
 
-    private static string[] Removed(LedgerEntry[] ledger, ImagesListResponse[] listed, params string[] needed) =>
+    private static string[] Removed(ImageRecord[] ledger, ImagesListResponse[] listed, params string[] needed) =>
         [.. UnusedImages.Find(ledger, listed, needed).SelectMany(image => image.Names)];
 }

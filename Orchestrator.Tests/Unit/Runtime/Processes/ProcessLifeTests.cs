@@ -42,7 +42,7 @@ public sealed class ProcessLifeTests
         try
         {
             var store = new TaskFileStore(memory.Child("files"));
-            store.Take(new TaskFileSet { Put = [new TaskFileContent { Id = new FileId("1"), Data = "#!/bin/sh\nexit 7\n"u8.ToArray() }] });
+            store.Apply(new TaskFileSet { Put = [new TaskFileContent { Id = new FileId("1"), Data = "#!/bin/sh\nexit 7\n"u8.ToArray() }] });
             var task = ProcessHost.Container(new ContainerSpec
             {
                 Image = "sh",
@@ -84,7 +84,7 @@ public sealed class ProcessLifeTests
         {
             File.SetUnixFileMode(memory, (UnixFileMode)0x1C9);
             var store = new TaskFileStore(memory);
-            store.Take(new TaskFileSet
+            store.Apply(new TaskFileSet
             {
                 Put =
                 [

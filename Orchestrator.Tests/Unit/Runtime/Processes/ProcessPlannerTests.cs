@@ -125,5 +125,5 @@ public sealed class ProcessPlannerTests
         new ProcessRuntimeOptions("/nowhere", ProcessHost.Cluster, "/bin/true"),
         CgroupHost.Detect("/nowhere", _ => null),
         new HostAccounts())
-        .Plan(ProcessHost.Container(spec), SandboxPlan.OfHost, []);
+        .Plan(ProcessHost.Container(spec), SandboxPlan.Host, []);
 }

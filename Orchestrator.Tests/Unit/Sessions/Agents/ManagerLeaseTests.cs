@@ -23,38 +23,38 @@ internal sealed class ManagerLeaseTests
     public void The_lease_counts_from_the_request_and_not_from_the_response()
     {
         var lease = New();
-        Assert.That(lease.IsOver, "nobody has answered yet");
-        lease.Asked(1);
+        Assert.That(lease.IsExpired, "nobody has answered yet");
+        lease.OnRenewalSent(1);
         Pass(9);
-        Assert.That(lease.Answered(1));
-        Assert.That(lease.IsOver, Is.False);
+        Assert.That(lease.Acknowledge(1));
+        Assert.That(lease.IsExpired, Is.False);
         Pass(1);
-        Assert.That(lease.IsOver);
+        Assert.That(lease.IsExpired);
     }
 
     [Test]
     public void An_unrelated_or_stale_receipt_does_not_renew_the_lease()
     {
         var lease = New();
-        lease.Asked(3);
-        Assert.That(lease.Answered(2), Is.False);
+        lease.OnRenewalSent(3);
+        Assert.That(lease.Acknowledge(2), Is.False);
         lease.Restart();
-        Assert.That(lease.Answered(3), Is.False);
-        Assert.That(lease.IsOver);
+        Assert.That(lease.Acknowledge(3), Is.False);
+        Assert.That(lease.IsExpired);
     }
 
     [Test]
     public void The_lease_survives_a_daemon_restart_but_not_a_reboot()
     {
         var first = New();
-        first.Asked(1);
-        first.Answered(1);
+        first.OnRenewalSent(1);
+        first.Acknowledge(1);
         Pass(6);
-        Assert.That(New().IsOver, Is.False);
+        Assert.That(New().IsExpired, Is.False);
         Pass(4);
-        Assert.That(New().IsOver);
+        Assert.That(New().IsExpired);
         _now = new HostUptime("another boot", TimeSpan.FromHours(1));
-        Assert.That(New().IsOver);
+        Assert.That(New().IsExpired);
     }
 
     [Test]
@@ -62,12 +62,12 @@ internal sealed class ManagerLeaseTests
     {
         var lease = New();
         Assert.That(lease.DueIn(), Is.Null);
-        lease.Need(true);
+        lease.SetNeeded(true);
         Assert.That(lease.DueIn(), Is.EqualTo(TimeSpan.Zero));
-        lease.Asked(1);
+        lease.OnRenewalSent(1);
         Pass(1);
         Assert.That(lease.DueIn(), Is.EqualTo(TimeSpan.FromSeconds(1.5)));
-        lease.Need(false);
+        lease.SetNeeded(false);
         Assert.That(lease.DueIn(), Is.Null);
     }
 

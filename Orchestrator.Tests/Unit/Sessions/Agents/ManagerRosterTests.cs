@@ -35,7 +35,7 @@ internal sealed class ManagerRosterTests
     public void A_ping_and_its_timeout_fit_into_one_heartbeat_period()
     {
         var roster = new ManagerRoster(["a:1"]);
-        roster.Learn(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(5) });
+        roster.Update(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(5) });
 
         Assert.That(roster.PingInterval, Is.EqualTo(TimeSpan.FromSeconds(2.5)));
     }
@@ -44,7 +44,7 @@ internal sealed class ManagerRosterTests
     public void The_reconnect_delay_is_capped_at_the_heartbeat_period()
     {
         var roster = new ManagerRoster(["a:1"]);
-        roster.Learn(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(1) });
+        roster.Update(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(1) });
 
         var delays = Enumerable.Range(0, 6).Select(_ => roster.Failed(0).TotalMilliseconds);
 
@@ -67,9 +67,9 @@ internal sealed class ManagerRosterTests
         var roster = new ManagerRoster(["old:1", "b:1"]);
         roster.Failed(0);
         roster.Succeeded();
-        roster.Learn(new SessionSettings { Managers = ["gone:1", "b:1"] });
+        roster.Update(new SessionSettings { Managers = ["gone:1", "b:1"] });
 
-        roster.Learn(new SessionSettings { Managers = ["a:1", "b:1"] });
+        roster.Update(new SessionSettings { Managers = ["a:1", "b:1"] });
 
         Assert.That(NextOf(roster, 4), Is.EqualTo(new[] { "b:1", "a:1", "old:1", "b:1" }));
     }
@@ -79,7 +79,7 @@ internal sealed class ManagerRosterTests
     {
         var roster = new ManagerRoster(["own:1"]);
 
-        roster.Learn(new SessionSettings { Managers = ["a:1", "b:1"] });
+        roster.Update(new SessionSettings { Managers = ["a:1", "b:1"] });
 
         Assert.That(NextOf(roster, 4), Is.EqualTo(new[] { "own:1", "a:1", "b:1", "own:1" }));
     }
@@ -91,7 +91,7 @@ internal sealed class ManagerRosterTests
 
         Assert.That(NextOf(roster, 3), Is.EqualTo(new[] { "own:1", "a:1", "own:1" }));
 
-        roster.Learn(new SessionSettings { Managers = ["b:1"] });
+        roster.Update(new SessionSettings { Managers = ["b:1"] });
         Assert.That(NextOf(roster, 3), Is.EqualTo(new[] { "own:1", "b:1", "own:1" }));
     }
 
@@ -99,7 +99,7 @@ internal sealed class ManagerRosterTests
     public void The_manager_that_leads_is_tried_at_once_when_it_is_named()
     {
         var roster = new ManagerRoster(["a:1", "b:1", "c:1"]);
-        roster.Deferred("new:1");
+        roster.Redirected("new:1");
 
         Assert.That((roster.Failed(0), roster.Current), Is.EqualTo((TimeSpan.Zero, "new:1")));
         roster.Succeeded();
@@ -114,7 +114,7 @@ internal sealed class ManagerRosterTests
         var pauses = new List<double>();
         for (var time = 0; time < 6; time++)
         {
-            roster.Deferred(roster.Current == "a:1" ? "b:1" : "a:1");
+            roster.Redirected(roster.Current == "a:1" ? "b:1" : "a:1");
             pauses.Add(roster.Failed(0).TotalMilliseconds);
         }
 
@@ -125,7 +125,7 @@ internal sealed class ManagerRosterTests
     public void A_manager_that_names_itself_is_not_followed()
     {
         var roster = new ManagerRoster(["a:1", "b:1"]);
-        roster.Deferred("a:1");
+        roster.Redirected("a:1");
 
         Assert.That((roster.Failed(0).TotalMilliseconds, roster.Current), Is.EqualTo((100, "b:1")));
     }
@@ -134,7 +134,7 @@ internal sealed class ManagerRosterTests
     public void An_unreachable_leader_hint_is_dropped()
     {
         var roster = new ManagerRoster(["a:1", "b:1"]);
-        roster.Deferred("dead:1");
+        roster.Redirected("dead:1");
         roster.Failed(0);
 
         Assert.That((roster.Failed(0).TotalMilliseconds, roster.Current), Is.EqualTo((100, "b:1")));
@@ -148,7 +148,7 @@ internal sealed class ManagerRosterTests
         for (var time = 0; time < 200; time++)
         {
             if (roster.Current != "dead:1")
-                roster.Deferred("");
+                roster.Redirected("");
             pauses.Add(roster.Failed(0).TotalMilliseconds);
         }
 
@@ -162,7 +162,7 @@ internal sealed class ManagerRosterTests
     public void Backoff_is_long_when_no_manager_responds()
     {
         var roster = WithLongHeartbeat("a:1");
-        roster.Deferred("");
+        roster.Redirected("");
         for (var time = 0; time < 10; time++)
             roster.Failed(0);
 
@@ -175,11 +175,11 @@ internal sealed class ManagerRosterTests
         var alone = new ManagerRoster(["a:1"]);
         var roster = new ManagerRoster(["a:1", "b:1"]);
 
-        Assert.That(alone.ConnectLimit.TotalSeconds, Is.EqualTo(4));
+        Assert.That(alone.ConnectTimeout.TotalSeconds, Is.EqualTo(4));
         var limits = new List<double>();
         for (var time = 0; time < 10; time++)
         {
-            limits.Add(roster.ConnectLimit.TotalSeconds);
+            limits.Add(roster.ConnectTimeout.TotalSeconds);
             roster.Failed(0);
         }
         Assert.That(limits, Is.EqualTo(new[] { 0.5, 0.5, 1, 1, 2, 2, 4, 4, 4, 4 }));
@@ -205,10 +205,10 @@ internal sealed class ManagerRosterTests
     public void A_former_leader_is_recognized_by_its_term(ulong incarnation, ulong term, bool isFormer)
     {
         var roster = new ManagerRoster(["a:1"]);
-        roster.Learn(new SessionSettings { Incarnation = 7, Term = 5 });
+        roster.Update(new SessionSettings { Incarnation = 7, Term = 5 });
 
         Assert.That(
-            roster.IsFormer(new SessionSettings { Incarnation = incarnation, Term = term }), Is.EqualTo(isFormer));
+            roster.IsStale(new SessionSettings { Incarnation = incarnation, Term = term }), Is.EqualTo(isFormer));
     }
 
     [Test]
@@ -223,7 +223,7 @@ internal sealed class ManagerRosterTests
     private static ManagerRoster WithLongHeartbeat(params ImmutableArray<string> managers)
     {
         var roster = new ManagerRoster(managers);
-        roster.Learn(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(30) });
+        roster.Update(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(30) });
         return roster;
     }
 

@@ -57,10 +57,10 @@ internal sealed class StatusOutboxTests
     public void A_report_has_a_limit_and_the_rest_follows()
     {
         var outbox = new StatusOutbox(_clock);
-        for (var task = 0; task < StatusOutbox.MaxReport + 5; task++)
+        for (var task = 0; task < StatusOutbox.MaxStatusesPerReport + 5; task++)
             Put(outbox, task, TaskState.Running);
 
-        Assert.That(outbox.Take()!.Updates, Has.Length.EqualTo(StatusOutbox.MaxReport));
+        Assert.That(outbox.Take()!.Updates, Has.Length.EqualTo(StatusOutbox.MaxStatusesPerReport));
         outbox.Acknowledge(1);
         Assert.That(outbox.Take()!.Updates, Has.Length.EqualTo(5));
     }
@@ -97,7 +97,7 @@ internal sealed class StatusOutboxTests
     {
         var outbox = new StatusOutbox(_clock);
         Put(outbox, 1, TaskState.Running);
-        outbox.Forget(Assignments.Id(1));
+        outbox.Remove(Assignments.Id(1));
 
         Assert.That(outbox.Take(), Is.Null);
     }
@@ -107,5 +107,5 @@ internal sealed class StatusOutboxTests
 
     private static string Content(AgentStatusReport? report) => $"#{report!.Number}: " + string.Join(' ', report.Updates
         .OrderBy(update => update.TaskId.Value, StringComparer.Ordinal)
-        .Select(update => $"{update.TaskId.Value.TrimStart("task0".ToCharArray())}={update.Status.State.Word()}"));
+        .Select(update => $"{update.TaskId.Value.TrimStart("task0".ToCharArray())}={update.Status.State.Name()}"));
 }

@@ -42,7 +42,7 @@ internal sealed class AgentProcess
 
     public IEnumerable<TaskRecord> Tasks => _tasks.Values.Select(task => task.View.Task);
 
-    public bool HasStrayPredecessor(Assignment task) => StrayTasks.Block(_tasks.Values.Select(work => work.View), task);
+    public bool HasStrayPredecessor(Assignment task) => StrayTasks.BlockStart(_tasks.Values.Select(work => work.View), task);
 
     public void Die() => IsAlive = false;
 
@@ -67,7 +67,7 @@ internal sealed class AgentProcess
         foreach (var wanted in set.Put)
         {
             var task = Assign(wanted);
-            if (task.NeedsReport(wanted.Known, set.Complete))
+            if (task.NeedsReport(wanted.StoredStatus, set.Complete))
                 _outbox.Put(task.TaskId, task.Status);
         }
         HandOver();
@@ -124,13 +124,13 @@ internal sealed class AgentProcess
         foreach (var work in _tasks.Values)
             if (work.View.Task.Assignment is { Desired: TaskState.Ready, StartsAfter: { } id }
                 && _tasks.TryGetValue(id.Value, out var old))
-                work.Command(record => record.After(old.View.Task));
+                work.Command(record => record.AfterPredecessor(old.View.Task));
     }
 
     private void Drop(string task)
     {
         _tasks.GetValueOrDefault(task)?.Command(record => record with { Dropped = true });
-        _outbox.Forget(new TaskId(task));
+        _outbox.Remove(new TaskId(task));
     }
 
     private TaskRecord Add(TaskRecord task, bool isFresh)

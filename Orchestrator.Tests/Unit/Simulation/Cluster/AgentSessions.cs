@@ -23,7 +23,7 @@ internal sealed class AgentSessions
     {
         (_cluster, _agent, _outbox) = (cluster, agent, outbox);
         _roster = new ManagerRoster([.. cluster.ManagerAddresses]);
-        _roster.Learn(agent.Host.Disk.Session);
+        _roster.Update(agent.Host.Disk.Session);
         agent.After(TimeSpan.FromMilliseconds(cluster.Random.Next(500)), Connect);
         if (cluster.Usage.IsEnabled)
             Sample();
@@ -37,13 +37,13 @@ internal sealed class AgentSessions
 
     public void Greeted(SessionSettings settings)
     {
-        if (_roster.IsFormer(settings))
+        if (_roster.IsStale(settings))
         {
             Lost(_link!, "");
             return;
         }
         _roster.Succeeded();
-        _roster.Learn(settings);
+        _roster.Update(settings);
         _agent.SaveSoon();
         (_hasSession, _version, _missedPings) = (true, 0, 0);
         _outbox.Restart();
@@ -60,7 +60,7 @@ internal sealed class AgentSessions
         link.CloseFromAgent();
         (_link, _hasSession) = (null, false);
         if (leader.Length > 0)
-            _roster.Deferred(leader);
+            _roster.Redirected(leader);
         _agent.After(_roster.Failed(_cluster.Random.NextDouble()), Connect);
     }
 
@@ -72,7 +72,7 @@ internal sealed class AgentSessions
             Lost(_link!, "");
             return false;
         }
-        _version = set.ResultsIn;
+        _version = set.Number;
         return true;
     }
 
@@ -106,7 +106,7 @@ internal sealed class AgentSessions
         var manager = _cluster.FindManager(_roster.Current!);
         if (manager is null || _cluster.IsCut(_agent.Host, manager.Id))
         {
-            _agent.After(_roster.ConnectLimit, () => _agent.After(_roster.Failed(_cluster.Random.NextDouble()), Connect));
+            _agent.After(_roster.ConnectTimeout, () => _agent.After(_roster.Failed(_cluster.Random.NextDouble()), Connect));
             return;
         }
         var link = _link = new Link(_cluster, _agent, manager);

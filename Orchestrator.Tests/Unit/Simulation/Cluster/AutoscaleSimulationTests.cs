@@ -54,7 +54,7 @@ public sealed class AutoscaleSimulationTests
         });
         cluster.Goals.Add(() => cluster.Rules.State is var state && state.Services.Values.FirstOrDefault(service =>
             state.PolicyOf(service) is { } policy && state.ReplicasOf(service) > (ulong)policy.Min
-            && state.TasksOf(service.Id).Values.Any(task => task.Status.Serves)) is { } busy ? $"{busy.Id} is above its minimum" : null);
+            && state.TasksOf(service.Id).Values.Any(task => task.Status.IsServing)) is { } busy ? $"{busy.Id} is above its minimum" : null);
         Vary(cluster);
     }
 
@@ -108,7 +108,7 @@ public sealed class AutoscaleSimulationTests
                 if (change.Value is AutoscaleRecord { Decisions: [.., var last] } record && last.To < last.From)
                 {
                     var service = context.State.Service(record.ServiceId)!;
-                    var tasks = context.State.TasksOf(service.Id).Values.Where(task => task is { Desired: TaskState.Running, Status.Serves: true })
+                    var tasks = context.State.TasksOf(service.Id).Values.Where(task => task is { Desired: TaskState.Running, Status.IsServing: true })
                         .GroupBy(task => task.Slot).Select(slot => slot.Any(task => context.Usage.Of(task) is not null)).ToArray();
                     Require(context.Now - _since >= Window, "a new leader waits a whole window", service);
                     Require(tasks.Contains(true) && last.To >= tasks.Count(isMeasured => !isMeasured), "missing data never scales down", service);

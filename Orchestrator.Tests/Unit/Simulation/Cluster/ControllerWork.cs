@@ -46,7 +46,7 @@ internal sealed class ControllerWork
         var now = _leader.Manager.Clock.Steady;
         if (_leader.Manager.Store.ChangeSince(_seen) is { } change)
         {
-            _agenda.Follow(change, now);
+            _agenda.OnChange(change, now);
             _seen = change.Snapshot.Index;
         }
         _decided = _agenda.TakeDue(now);
@@ -76,7 +76,7 @@ internal sealed class ControllerWork
     private void Settle()
     {
         var now = _leader.Manager.Clock.Steady;
-        _agenda.Settle(_decided, [.. _refused], now);
+        _agenda.Complete(_decided, [.. _refused], now);
         if (_agenda.NextDue is { } due)
             _leader.After(due - now, LookSoon);
     }

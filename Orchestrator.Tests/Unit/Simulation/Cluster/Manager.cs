@@ -62,7 +62,7 @@ internal sealed class Manager
         var command = RecordSerializer.Serialize(transaction with { Format = FormatRules.Of(transaction) });
         var proposal = new Proposal(command, fence, CancellationToken.None);
         _waiting.Add((proposal, answer));
-        _cluster.Time.After(0, () => _process.Input(() => _proposals.Take(proposal, _process.Core, _process.Ticks)));
+        _cluster.Time.After(0, () => _process.Input(() => _proposals.Add(proposal, _process.Core, _process.Ticks)));
     }
 
     /// <summary>Called after a log entry is applied.</summary>
@@ -80,7 +80,7 @@ internal sealed class Manager
 
     public void Refused(ulong ticket)
     {
-        _proposals.Refuse(ticket, ProposeResult.NoLeader);
+        _proposals.Reject(ticket, ProposeResult.NoLeader);
         ScheduleCallbacks();
     }
 

@@ -66,10 +66,10 @@ public sealed class MemoryPressureSimulationTests
     {
         var onNode = before.TasksOn(task.NodeId!.Value).Values;
         Require(MemoryPressure.Of(before.Node(task.NodeId.Value)!) is not null, "only nodes under pressure evict", task);
-        Require(task.OnlyNode is null && before.SpecOf(task).Template.Container.Mounts.All(mount => mount.ReadOnly),
+        Require(task.PinnedNode is null && before.SpecOf(task).Template.Container.Mounts.All(mount => mount.ReadOnly),
             "global tasks and tasks with local data stay", task);
         Require(!onNode.Any(other => MemoryPressure.HasEvicted(other)
-            && (other.Eviction!.At - task.Eviction!.At).Duration() < MemoryVictims.Pause), "one eviction at a time", task);
+            && (other.Eviction!.At - task.Eviction!.At).Duration() < MemoryVictims.MinInterval), "one eviction at a time", task);
         Require(task.Restart is not { } restart || !MemoryPressure.HasEvicted(before.Task(restart.Replaces))
             || task.Eviction!.At - task.Meta.CreatedAt >= MemoryVictims.Cooldown, "no slot is evicted twice in a row", task);
     }

@@ -79,7 +79,7 @@ internal sealed class People(SimulatedCluster cluster) : IWorkload
         {
             6 => [Change.Delete(service)],
             7 or 8 => UserWrites.Update(state, service, WithSize(service.Spec, random.Next(2 * cluster.Hosts.Length)), now),
-            9 => Revisions.Back(state, service, "manually requested rollback", now),
+            9 => Revisions.RollBack(state, service, "manually requested rollback", now),
             10 => UserWrites.Update(state, service, service.Spec, now),
             11 when service.UpdateStatus is { State: UpdateState.Paused, From: not null } => [Revisions.Promoted(service, now)],
             14 => [Change.Delete(service), .. UserWrites.Create(state, new ServiceId($"s{state.Index}"), service.Spec, now)],

@@ -30,9 +30,9 @@ public sealed class ProblemSimulationTests
         && (ulong)state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete && IsFine(state, task))
             .DistinctBy(task => task.Slot).Count() < state.ReplicasOf(service);
 
-    private static bool IsFine(StateSnapshot state, ServiceTask task) => task.Status.Serves
+    private static bool IsFine(StateSnapshot state, ServiceTask task) => task.Status.IsServing
         ? !NodeFitness.IsLost(state, task)
-        : task.Status.State == TaskState.Complete && Restarts.IsLast(state, task);
+        : task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task);
 
     private void Watch(SimulatedCluster cluster)
     {

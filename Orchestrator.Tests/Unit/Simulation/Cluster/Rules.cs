@@ -91,7 +91,7 @@ internal sealed class Rules(SimulatedCluster cluster)
             RequireOwnData(host, task, container.Assignment);
         var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
             .Where(other => other != container && !_onceLost.Contains(other.TaskId.Value)
-                && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.Place == task.Place)
+                && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.SlotKey == task.SlotKey)
             .Select(other => _known[other.TaskId.Value]).ToArray();
         Require(beside.Length == 0 || _onceLost.Contains(task.Key) || (beside.Length == 1 && MayOverlap(beside[0])),
             "a slot runs no more than its update order allows",
@@ -126,13 +126,13 @@ internal sealed class Rules(SimulatedCluster cluster)
             .Where(other => other != container && other.Assignment.ServiceName == container.Assignment.ServiceName)
             .Where(other => other.Assignment.Namespace == container.Assignment.Namespace)
             .Select(other => _known[other.TaskId.Value])
-            .FirstOrDefault(other => other.Place == task.Place && (other.NodeId == task.NodeId || !_onceLost.Contains(other.Key)));
+            .FirstOrDefault(other => other.SlotKey == task.SlotKey && (other.NodeId == task.NodeId || !_onceLost.Contains(other.Key)));
         Require(predecessor is null, "no second writer", () => $"{Show(task)} starts beside {Show(predecessor!)}");
     }
 
     private void RequireOwnData(Host host, ServiceTask task, Assignment assignment)
     {
-        if (task.OnlyNode is not null || assignment.Template.Container.Mounts is not [{ Type: MountType.Volume } mount])
+        if (task.PinnedNode is not null || assignment.Template.Container.Mounts is not [{ Type: MountType.Volume } mount])
             return;
         var (slot, used) = ((assignment.ServiceName, task.Slot), (host.Id, mount.Source));
         Require(_data.TryAdd(slot, used) || _data[slot] == used, "no task starts on an empty or stale volume",
@@ -151,7 +151,7 @@ internal sealed class Rules(SimulatedCluster cluster)
             return;
         }
         _known[now.Key] = now;
-        if (now.Eviction is { Gentle: true })
+        if (now.Eviction is { IsGraceful: true })
             _moved.Add(now.Key);
         cluster.Trace(() => Show(now));
         if (now.NodeId is { } node)
@@ -207,7 +207,7 @@ internal sealed class Rules(SimulatedCluster cluster)
         State.Service(task.ServiceId)?.UniqueName ?? task.ServiceId.Value;
 
     private string Show(ServiceTask task) =>
-        $"task {task.Id.Value[..6]} {NameOf(task)}.{task.Run}/{task.Slot}{task.OnlyNode} revision {task.Revision} "
+        $"task {task.Id.Value[..6]} {NameOf(task)}.{task.Run}/{task.Slot}{task.PinnedNode} revision {task.Revision} "
         + $"{task.Desired}/{task.Status.State} on {task.NodeId} {task.Eviction?.Reason} {task.Status.Error} "
         + $"{task.Suspension?.Reason} {task.Status.Suspension?.Phase}";
 

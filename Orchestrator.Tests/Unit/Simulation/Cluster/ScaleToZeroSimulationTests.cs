@@ -140,7 +140,7 @@ public sealed class ScaleToZeroSimulationTests
             var open = _requests.Find(request => !request.MayBeUnseen
                 && request.ArrivedAt < decidedAt - ClockError - Staleness && !(request.EndsAt <= decidedAt + ClockError));
             SafetyViolation.Unless(open is null, "no service is scaled to zero with a request in flight", () => $"{open}");
-            SafetyViolation.Unless(site.UpdateStatus is not { IsUnderWay: true }, "nor during an update", () => $"{site.Id}");
+            SafetyViolation.Unless(site.UpdateStatus is not { IsInProgress: true }, "nor during an update", () => $"{site.Id}");
         }
     }
 

@@ -9,7 +9,7 @@ internal sealed class Session
     private readonly Office _leader;
     private readonly Link _link;
     private readonly SessionVolumes _volumes;
-    private AssignmentView _view = AssignmentView.Nothing;
+    private AssignmentView _view = AssignmentView.Empty;
     private NodeDescription? _description;
 
     /// <summary>The stored node as of the last time it was up to date.</summary>
@@ -98,7 +98,7 @@ internal sealed class Session
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is { } set)
         {
-            _setNumber = set.ResultsIn;
+            _setNumber = set.Number;
             _link.ToAgent(agent => agent.Hear(set));
         }
         if (_volumes.Next(_leader.State, _description!) is { } volumes)

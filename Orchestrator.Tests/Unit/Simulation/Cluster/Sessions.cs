@@ -9,7 +9,7 @@ internal sealed class Sessions
 {
     private readonly SimulatedCluster _cluster;
     private readonly Office _leader;
-    private readonly Dictionary<string, LastBeat> _lastSeen = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, LastHeartbeat> _lastSeen = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Session> _open = new(StringComparer.Ordinal);
     private HeartbeatLog _heartbeats;
     private StateSnapshot _seen;
@@ -19,7 +19,7 @@ internal sealed class Sessions
         (_cluster, _leader, _seen) = (cluster, leader, leader.State);
         _heartbeats = new HeartbeatLog(_lastSeen, Now)
         {
-            Former = leader.State.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
+            InitialNodes = leader.State.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
         };
         Reports = new Reports(leader);
         leader.After(TimeSpan.Zero, CheckTimeouts);
@@ -46,7 +46,7 @@ internal sealed class Sessions
 
     public void Touch(NodeId node)
     {
-        _lastSeen[node.Value] = new LastBeat(Now);
+        _lastSeen[node.Value] = new LastHeartbeat(Now);
         _cluster.Rules.Heard(node, _leader.Term);
     }
 
@@ -73,8 +73,8 @@ internal sealed class Sessions
     /// <summary>Marks timed-out nodes down. Suspect nodes are not simulated: they only get no new tasks.</summary>
     private void CheckTimeouts()
     {
-        _heartbeats = NodeLiveness.Listen(_leader.State, _heartbeats, Now);
-        foreach (var node in NodeLiveness.Judge(_leader.State, _heartbeats, Now).Lost)
+        _heartbeats = NodeLiveness.Adjust(_leader.State, _heartbeats, Now);
+        foreach (var node in NodeLiveness.Evaluate(_leader.State, _heartbeats, Now).Lost)
         {
             if (Find(node) is { } session)
                 Close(session);
@@ -83,7 +83,7 @@ internal sealed class Sessions
         _leader.After(Limits.Down / 5, CheckTimeouts);
     }
 
-    private SilenceLimits Limits => _leader.State.SilenceLimits;
+    private HeartbeatTimeouts Limits => _leader.State.HeartbeatTimeouts;
 
     private Node? DownIfTimedOut(Node node) => NodeLiveness.IsLost(node, _heartbeats, Limits, Now)
         ? NodeChanges.Down(node, NodeChanges.HeartbeatFailure, _leader.Now)

@@ -40,7 +40,7 @@ internal sealed class SimulatedApi(SimulatedCluster cluster)
 
     /// <inheritdoc cref="Send"/>
     public void Write(string? space, string command, Func<ManagerContext, IEnumerable<Change>> decide) =>
-        Send(space, command, manager => manager.UntilAcceptedAsync(_ => decide(manager), CancellationToken.None));
+        Send(space, command, manager => manager.CommitAsync(_ => decide(manager), CancellationToken.None));
 
     private async Task RunAsync(string command, Func<Task> request)
     {
@@ -48,10 +48,10 @@ internal sealed class SimulatedApi(SimulatedCluster cluster)
         {
             await request();
         }
-        catch (Exception e) when (e is ApiException or ProposalException or BackupRunException)
+        catch (Exception e) when (e is ApiException or ProposalException or StorageException)
         {
             cluster.Trace(() => $"{command}: {e.Message}");
-            if (e is not ProposalException && RequestGate.ToApiError(e) is { } refusal)
+            if (e is not ProposalException && RequestMiddleware.ToApiError(e) is { } refusal)
                 Refused(command, refusal);
         }
     }

@@ -100,7 +100,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         if (!cluster.IsHealed && cluster.Random.Next(50) == 0)
             throw new RuntimeException(RuntimeFailure.Unavailable, "the runtime does not answer");
         if (call is Step.Start or RestartTask && agent.HasStrayPredecessor(task.Assignment))
-            throw new RuntimeException(RuntimeFailure.NotYet, "waiting for the previous task's container to stop");
+            throw new RuntimeException(RuntimeFailure.Pending, "waiting for the previous task's container to stop");
         switch (call)
         {
             case Step.Locate:

@@ -28,7 +28,7 @@ internal sealed class TaskWork
         if (_call is Step.Prepare && (View.Task.Dropped || View.Task.Assignment.Desired >= TaskState.Shutdown))
         {
             _call = null;
-            View = TaskProgress.GiveUp(View);
+            View = TaskProgress.Invalidate(View);
         }
         ScheduleSteps();
     }
@@ -62,14 +62,14 @@ internal sealed class TaskWork
                 case Step.Report report:
                     if (TaskRunner.MustSaveBefore(report, View.Task))
                         _agent.Save();
-                    Update(TaskProgress.Took(View, report));
+                    Update(TaskProgress.ApplyReport(View, report));
                     break;
                 case Step.Call call:
                     Make(call);
                     break;
                 case Step.Wait wait when _isHinted && (wait.Until is null || wait.IsWatching):
                     _isHinted = false;
-                    View = TaskProgress.GiveUp(View);
+                    View = TaskProgress.Invalidate(View);
                     break;
                 case Step.Wait wait:
                     WakeAt(wait.Until);

@@ -42,7 +42,7 @@ public sealed class UsagePlacementSimulationTests
             if (nodes.Length < Busy.Length)
                 return "the busy services do not run";
             // Tasks can only leave if there is another node for them.
-            if (state.Nodes.Values.Count(node => node.TakesTasks) < 2)
+            if (state.Nodes.Values.Count(node => node.IsSchedulable) < 2)
                 return null;
             hot ??= nodes[0];
             cluster.Usage.Others.Clear();

@@ -115,7 +115,7 @@ internal sealed class UsageRecorderTests
             Template = spec.Template with { Resources = new() { Limits = new() { MemoryBytes = 64 << 20 } } },
         });
         cluster.Step();
-        var error = TaskEnd.ExitOf(new("container", new TaskId("web.0"), default) { ExitCode = exitCode, OutOfMemory = true });
+        var error = TaskEnd.DescribeExit(new("container", new TaskId("web.0"), default) { ExitCode = exitCode, OutOfMemory = true });
         cluster.Apply(Change.Update(cluster.State.Tasks.Values.Single() with { Status = new() { State = TaskState.Failed, Error = error } }));
 
         Assert.That(cluster.Step()[Web][UsageMetric.OomKillLimit], Is.EqualTo(64 << 20));

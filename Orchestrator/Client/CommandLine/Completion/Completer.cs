@@ -26,10 +26,10 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
 
     private Task<IReadOnlyList<string>> CandidatesAsync(List<string> before, string typed)
     {
-        var found = CommandFinder.Find(root, GlobalOptions.Read(before).Rest);
+        var found = CommandFinder.Find(root, GlobalOptions.Read(before).Args);
         if (found.Entry.Build is not { } build)
             return Task.FromResult<IReadOnlyList<string>>(
-                found.Rest.Count > 0 ? HostCandidates(found, typed) : GroupCandidates(found, typed));
+                found.Args.Count > 0 ? HostCandidates(found, typed) : GroupCandidates(found, typed));
         var command = build();
         if (PendingOption(command, before) is { } option)
             return option.Name switch
@@ -42,7 +42,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             };
         return typed.StartsWith('-')
             ? Task.FromResult<IReadOnlyList<string>>([.. command.Options.Select(known => known.Name), "--help"])
-            : ArgumentsAsync(command, found.Rest.Count);
+            : ArgumentsAsync(command, found.Args.Count);
     }
 
     private string[] GroupCandidates(FoundCommand found, string typed) =>
@@ -55,9 +55,9 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
 
     private string[] HostCandidates(FoundCommand found, string typed)
     {
-        if (found.Depth > 0 || HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is not { } command)
+        if (found.Depth > 0 || HostCommands.FirstOrDefault(host => host.Name == found.Args[0]) is not { } command)
             return [];
-        foreach (var word in found.Rest.Skip(1))
+        foreach (var word in found.Args.Skip(1))
             command = command.Subcommands.FirstOrDefault(sub => sub.Name == word) ?? command;
         return typed.StartsWith('-')
             ? [.. command.Options.Where(option => !option.Hidden).Select(option => option.Name), "--help"]
@@ -91,7 +91,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
         null => command.Choices,
         _ when command.MaxArguments == 1 && before > 0 && command.Options.Count == 0 => [],
         // The argument after the name is a file.
-        { Word: "secret" or "config" } when command.MaxArguments == 2 && before > 0 => [],
+        { Name: "secret" or "config" } when command.MaxArguments == 2 && before > 0 => [],
         _ when command.Path == "service scale" =>
             (await names(ServiceClient.Kind)).Select(name => name + "=").ToList(),
         var kind => await names(kind),

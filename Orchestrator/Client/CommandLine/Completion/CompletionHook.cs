@@ -36,7 +36,7 @@ internal static class CompletionHook
     private static async Task<IReadOnlyList<string>> NamesAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
         var typed = GlobalOptions.Read(run.Arguments);
-        foreach (var (word, next) in typed.Rest.Zip(typed.Rest.Skip(1)))
+        foreach (var (word, next) in typed.Args.Zip(typed.Args.Skip(1)))
             if (word.Split('=', 2) is var parts && GlobalOptions.MayFollowCommand(parts[0]))
                 typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
         var address = new AddressSelection(run.Globals with

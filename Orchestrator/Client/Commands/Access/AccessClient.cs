@@ -17,7 +17,7 @@ internal static class AccessClient
         (await api.ListRolesAsync(ct)).Select(role => role.Name));
 
     public static ArgumentKind NamespaceKind { get; } = new("namespace", async (api, ct) =>
-        (await api.ListNamespacesAsync(ct)).Select(space => space.Name));
+        (await api.ListNamespacesAsync(ct)).Select(ns => ns.Name));
 
     public static Task<IdentityDto> GetIdentityAsync(
         this ApiClient api, string? user, string? verb, string? kind, CancellationToken ct) => api.GetAsync(
@@ -66,12 +66,12 @@ internal static class AccessClient
     public static Task<IReadOnlyList<NamespaceDto>> ListNamespacesAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync($"/{Namespaces}", () => AccessJson.Wire.IReadOnlyListNamespaceDto, ct);
 
-    public static Task CreateNamespaceAsync(this ApiClient api, NamespaceDto space, CancellationToken ct) =>
-        api.PostAsync($"/{Namespaces}", ApiBody.Of(space, AccessJson.Wire.NamespaceDto), ct);
+    public static Task CreateNamespaceAsync(this ApiClient api, NamespaceDto ns, CancellationToken ct) =>
+        api.PostAsync($"/{Namespaces}", ApiBody.Of(ns, AccessJson.Wire.NamespaceDto), ct);
 
-    public static Task UpdateNamespaceAsync(this ApiClient api, NamespaceDto space, CancellationToken ct) =>
+    public static Task UpdateNamespaceAsync(this ApiClient api, NamespaceDto ns, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.Path(Namespaces, space.Name, "/update"), ApiBody.Of(space, AccessJson.Wire.NamespaceDto), ct);
+            ApiQuery.Path(Namespaces, ns.Name, "/update"), ApiBody.Of(ns, AccessJson.Wire.NamespaceDto), ct);
 
     public static Task RemoveNamespaceAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path(Namespaces, name), ct);

@@ -48,7 +48,7 @@ internal static class AccessSettingsCommands
             if (run.IsOn("--rotate"))
             {
                 if (!run.IsOn("--force"))
-                    await Confirmation.AskAsync(run, "Every client will need the new CA certificate. Continue?", ct);
+                    await Confirmation.PromptAsync(run, "Every client will need the new CA certificate. Continue?", ct);
                 await run.Api.RotateApiCaAsync(ct);
             }
             run.Out.WriteLine((await run.Api.InspectAccessAsync(ct)).Read().CaCertificate ?? throw new CliException(

@@ -71,14 +71,14 @@ internal static class CredentialCommands
     };
 
     private static async Task<int> IssueAsync(
-        Invocation run, string space, Func<CredentialRequestDto, Task<IssuedCredentialDto>> issue, CancellationToken ct)
+        Invocation run, string ns, Func<CredentialRequestDto, Task<IssuedCredentialDto>> issue, CancellationToken ct)
     {
         var isToken = run.IsOn("--token");
         var request = new CredentialRequestDto
         {
             Kind = isToken ? CredentialKinds.Token : CredentialKinds.Certificate,
             Seconds = run.Parse("--for", WebUiCommand.ParseSeconds) ?? 0,
-            Namespace = space,
+            Namespace = ns,
         };
         var path = run.Text("--output") ?? (isToken ? null : $"{run.Arguments[0].Replace('/', '_')}.context");
         if (path == "-" && run.Context.OutIsTerminal)

@@ -48,7 +48,7 @@ internal static class RoleCommands
             [
                 new("Name", "NAME", role => role.Name),
                 new("Type", "TYPE", role => role.BuiltIn ? "built-in" : "custom"),
-                new("Permissions", "PERMISSIONS", role => Invariantly.Text((ulong)role.Permissions.Count)),
+                new("Permissions", "PERMISSIONS", role => Numbers.Text((ulong)role.Permissions.Count)),
             ], ["Name", "Type", "Permissions"]).Write(run, await run.Api.ListRolesAsync(ct), role => role.Name);
         return ExitCode.Ok;
     })

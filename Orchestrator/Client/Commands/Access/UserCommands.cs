@@ -12,7 +12,7 @@ internal static class UserCommands
                 new("Name", "NAME", user => user.Name),
                 new("Roles", "ROLES", user => string.Join(", ", user.Roles)),
                 new("Credentials", "CREDENTIALS",
-                    user => Invariantly.Text((ulong)user.Credentials.Count(one => one.ExpiresAt > run.Now))),
+                    user => Numbers.Text((ulong)user.Credentials.Count(item => item.ExpiresAt > run.Now))),
                 new("CreatedAt", "CREATED", user => Ages.Ago(user.CreatedAt, run.Now)),
             ], ["Name", "Roles", "Credentials", "CreatedAt"]).Write(run, users, user => user.Name);
         return ExitCode.Ok;
@@ -28,9 +28,9 @@ internal static class UserCommands
                 var text = new PrettyText(run.Out);
                 text.Line("Name", user.Name);
                 text.List("Roles", user.Roles);
-                text.List("Credentials", [.. user.Credentials.Select(one =>
-                    $"{one.Id} ({one.Kind}, {(one.ExpiresAt > run.Now ? "expires" : "expired")} "
-                    + $"{one.ExpiresAt:yyyy-MM-dd HH:mm} UTC)")]);
+                text.List("Credentials", [.. user.Credentials.Select(item =>
+                    $"{item.Id} ({item.Kind}, {(item.ExpiresAt > run.Now ? "expires" : "expired")} "
+                    + $"{item.ExpiresAt:yyyy-MM-dd HH:mm} UTC)")]);
             }))
     {
         Examples = ["swarmnet user inspect --pretty dev"],

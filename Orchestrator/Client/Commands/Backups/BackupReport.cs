@@ -12,7 +12,7 @@ internal static class BackupReport
         : (status.LastBackup is { } last ? Ages.Ago(last, now) : "never")
             + (status.Overdue ? " (overdue)" : status.Error is not null ? " (last attempt failed)" : "");
 
-    public static string Short(string? snapshot) => snapshot is null ? "" : snapshot[..Math.Min(8, snapshot.Length)];
+    public static string ShortId(string? snapshot) => snapshot is null ? "" : snapshot[..Math.Min(8, snapshot.Length)];
 
     public static void Write(Invocation run, BackupPolicyDto? policy, IReadOnlyList<BackupRunDto> runs, string volume)
     {
@@ -30,7 +30,7 @@ internal static class BackupReport
             new("Operation", "OPERATION", entry => entry.Operation),
             new("Started", "STARTED", entry => Ages.Ago(entry.CreatedAt, run.Now)),
             new("State", "STATE", entry => entry.Phase),
-            new("Snapshot", "SNAPSHOT", entry => Short(entry.Snapshot)),
+            new("Snapshot", "SNAPSHOT", entry => ShortId(entry.Snapshot)),
             new("Message", "MESSAGE", MessageOf),
         ];
         new ListView<BackupRunDto>(columns, Shown).Write(run.Out, runs, format: null);

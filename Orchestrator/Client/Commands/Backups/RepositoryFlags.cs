@@ -54,7 +54,7 @@ internal static class RepositoryFlags
         {
             if (path.Length == 0)
                 return "";
-            return SavedText.Decode(run.Context.ReadFile(path)) is { Length: > 0 } text
+            return TextFile.Decode(run.Context.ReadFile(path)) is { Length: > 0 } text
                 ? text
                 : throw new FormatException("the file is empty");
         }

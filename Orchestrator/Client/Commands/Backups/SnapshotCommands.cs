@@ -56,7 +56,7 @@ internal static class SnapshotCommands
         var rows = await SnapshotLists.ReadAsync(run, volume, ct);
         Column<SnapshotRow>[] columns =
         [
-            new("ID", "ID", row => BackupReport.Short(row.Snapshot.Id)),
+            new("ID", "ID", row => BackupReport.ShortId(row.Snapshot.Id)),
             new("Time", "TIME (UTC)",
                 row => row.Snapshot.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
             new("Age", "AGE", row => Ages.Ago(row.Snapshot.Time, run.Now)),
@@ -68,7 +68,7 @@ internal static class SnapshotCommands
         ];
         var hasOthers = rows.Exists(row => row.Volume != volume);
         new ListView<SnapshotRow>(columns, Array.FindAll(Shown, name => hasOthers || name != "Volume"))
-            .Write(run, rows, row => BackupReport.Short(row.Snapshot.Id));
+            .Write(run, rows, row => BackupReport.ShortId(row.Snapshot.Id));
         return ExitCode.Ok;
     }
 
@@ -88,6 +88,6 @@ internal static class SnapshotCommands
             Repository = RepositoryFlags.Read(run), Node = run.Text("--node"), Snapshot = run.Text("--snapshot"),
             From = run.Text("--from"), Command = RepositoryFlags.Command(run),
         };
-        return await RunProgress.FollowAsync(run, volume, await run.Api.RestoreVolumeAsync(volume, request, ct), ct);
+        return await BackupProgress.FollowAsync(run, volume, await run.Api.RestoreVolumeAsync(volume, request, ct), ct);
     }
 }

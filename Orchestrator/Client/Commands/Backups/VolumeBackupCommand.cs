@@ -66,7 +66,7 @@ internal static class VolumeBackupCommand
                 throw CliException.Usage($"{first} and {second} cannot be combined");
             case [] or ["--detach" or "--accept"]:
                 var started = await run.Api.StartBackupAsync(volume, run.IsOn("--accept"), ct);
-                return await RunProgress.FollowAsync(run, volume, started, ct);
+                return await BackupProgress.FollowAsync(run, volume, started, ct);
             case ["--show"]:
                 BackupReport.Write(
                     run, await FindAsync(run, volume, ct), await run.Api.ListBackupRunsAsync(volume, ct), volume);
@@ -75,7 +75,7 @@ internal static class VolumeBackupCommand
                 await run.Api.RemoveBackupPolicyAsync(volume, ct);
                 break;
             case ["--cancel"]:
-                await RunProgress.CancelAsync(run, volume, ct);
+                await BackupProgress.CancelAsync(run, volume, ct);
                 break;
             default:
                 await SetPolicyAsync(run, volume, ct);

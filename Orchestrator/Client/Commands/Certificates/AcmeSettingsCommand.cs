@@ -55,7 +55,7 @@ internal static class AcmeSettingsCommand
             await run.Api.UpdateAcmeAsync(changes, ct);
         var document = await run.Api.InspectAcmeAsync(ct);
         if (run.Has("--acme-dns-add"))
-            Advise(run, document.Read().Dns ?? []);
+            WriteDnsAdvice(run, document.Read().Dns ?? []);
         if (run.Has("--format"))
         {
             ObjectView.Write(run.Out, [document.Json], document.Schema, run.Text("--format"));
@@ -71,7 +71,7 @@ internal static class AcmeSettingsCommand
         return ExitCode.Ok;
     }
 
-    private static void Advise(Invocation run, IReadOnlyList<DnsDomainDto> domains)
+    private static void WriteDnsAdvice(Invocation run, IReadOnlyList<DnsDomainDto> domains)
     {
         run.Error.WriteLine("Install lego on every manager: the leader runs it for each order and renewal.");
         foreach (var domain in domains)

@@ -17,7 +17,7 @@ internal static class ClusterLabels
     private const string Reschedule = "--reschedule-after";
 
     /// <summary>Display names and labels of the timeouts that apply when a node misses heartbeats.</summary>
-    public static readonly ImmutableArray<(string Name, string Label)> OfSilence =
+    public static readonly ImmutableArray<(string Name, string Label)> HeartbeatTimeouts =
     [
         ("Suspect After", LabelNames.SuspectAfter), ("Down After", LabelNames.DownAfter),
         ("Reschedule After", LabelNames.RescheduleAfter),

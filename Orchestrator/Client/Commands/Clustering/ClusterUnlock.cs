@@ -20,7 +20,7 @@ internal static class ClusterUnlock
             case not "locked":
                 throw new CliException(ExitCode.Conflict, "swarm is not locked");
         }
-        var key = (run.Context.AskSecret("Please enter unlock key: ") ?? await ReadLineAsync(run, ct)).Trim();
+        var key = (run.Context.ReadSecret("Please enter unlock key: ") ?? await ReadLineAsync(run, ct)).Trim();
         if (key.Length == 0)
             throw CliException.Usage("no unlock key was given", fix: "Enter it at the prompt, or on standard input.");
         try

@@ -13,14 +13,14 @@ internal static class UsageWeightsFlag
     public static void Apply(Invocation run, SwarmSpecDto spec)
     {
         if (run.Text(Name) is { } text)
-            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.UsageWeights}={run.Read(Name, text, Valid)}");
+            spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.UsageWeights}={run.Read(Name, text, Validate)}");
     }
 
     /// <summary>Versions before 0.3 would store the label and ignore it.</summary>
     public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
         run.Has(Name) ? run.Api.RequireFormatAsync(Formats.Usage, Name, ct) : Task.CompletedTask;
 
-    private static string Valid(string text) => UsageOptions.ParseWeights(text).Expected is { } expected
+    private static string Validate(string text) => UsageOptions.ParseWeights(text).Expected is { } expected
         ? throw new FormatException($"expected {expected}")
         : text;
 }

@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Contexts;
 
 internal static class ContextLogin
 {
-    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LoginTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>Added to the polling interval after <c>slow_down</c>, as RFC 8628 requires.</summary>
     private static readonly TimeSpan Slowdown = TimeSpan.FromSeconds(5);
@@ -39,19 +39,19 @@ internal static class ContextLogin
             throw CliException.Usage("--device and --port cannot be used together");
         var saved = RequireLoginPossible(name, store.Read(name));
         using var client = new SignInClient(name, saved, run.Context.Clock);
-        var provider = Choose(run, await client.ListProvidersAsync(ct), saved.Login?.Provider);
-        using var limit = new Deadline(TimeLimit, run.Context.Clock, ct);
+        var provider = ChooseProvider(run, await client.ListProvidersAsync(ct), saved.Login?.Provider);
+        using var deadline = new Deadline(LoginTimeout, run.Context.Clock, ct);
         SignInResultDto result;
         try
         {
             result = await (run.IsOn("--device")
-                ? WithDeviceCodeAsync(run, client, provider, limit.Token)
-                : WithBrowserAsync(run, client, provider, limit.Token));
+                ? WithDeviceCodeAsync(run, client, provider, deadline.Token)
+                : WithBrowserAsync(run, client, provider, deadline.Token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
             throw new CliException(
-                ExitCode.NotConverged, $"the login was not completed within {TimeLimit.TotalMinutes:0} minutes");
+                ExitCode.NotConverged, $"the login was not completed within {LoginTimeout.TotalMinutes:0} minutes");
         }
         using var storeLock = await store.LockAsync(ct);
         saved = RequireLoginPossible(name, store.Read(name));
@@ -77,7 +77,7 @@ internal static class ContextLogin
         return saved;
     }
 
-    private static string Choose(Invocation run, IReadOnlyList<string> providers, string? last)
+    private static string ChooseProvider(Invocation run, IReadOnlyList<string> providers, string? last)
     {
         if (providers.Count == 0)
             throw new CliException(

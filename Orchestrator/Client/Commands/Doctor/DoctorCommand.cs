@@ -24,7 +24,7 @@ internal static class DoctorCommand
         // A finding names its object's namespace unless that is default. A remote credential may select another one.
         var selectsOther = run.Address is { Namespace: not null } or { Target: not null };
         var hints = run.Hints with { Namespace = selectsOther ? TargetNamespaces.Default : null };
-        var findings = (await FindAsync(run, ct)).Select(finding => finding with
+        var findings = (await DiagnoseAsync(run, ct)).Select(finding => finding with
         {
             What = hints.Apply(finding.What),
             Why = finding.Why is null ? null : hints.Apply(finding.Why),
@@ -38,7 +38,7 @@ internal static class DoctorCommand
     }
 
     /// <summary>An unreachable or unresponsive daemon is reported as a finding.</summary>
-    private static async Task<IReadOnlyList<FindingDto>> FindAsync(Invocation run, CancellationToken ct)
+    private static async Task<IReadOnlyList<FindingDto>> DiagnoseAsync(Invocation run, CancellationToken ct)
     {
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         try
@@ -55,7 +55,7 @@ internal static class DoctorCommand
                     Why = "this host cannot participate in a cluster without its daemon; running tasks continue",
                     Fix = e.Fix,
                 },
-                .. run.Address.SocketPath is not null ? await run.Context.ExamineHost() : [],
+                .. run.Address.SocketPath is not null ? await run.Context.CheckHost() : [],
             ];
         }
     }

@@ -32,9 +32,9 @@ internal static class EventsCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var since = run.Text("--since");
-        var follower = new Follower(run)
+        var follower = new EventFollower(run)
         {
-            Place = IsCursor(since) ? since : null,
+            Cursor = IsCursor(since) ? since : null,
             Since = since is null || IsCursor(since) ? null : ParseTime(run, "--since", since),
             Until = run.Text("--until") is { } until ? ParseTime(run, "--until", until) : null,
         };
@@ -68,13 +68,13 @@ internal static class EventsCommand
     private static bool IsCursor(string? text) =>
         text?.Split('-') is [{ Length: > 0 } index, { Length: > 0 } number] && (index + number).All(char.IsAsciiDigit);
 
-    private sealed class Follower(Invocation run)
+    private sealed class EventFollower(Invocation run)
     {
         private readonly string? _format = run.Text("--format");
         private readonly string? _filters = FilterSyntax.ToJson(run.Filters());
 
         /// <summary>The cursor of the last printed event.</summary>
-        public string? Place { get; set; }
+        public string? Cursor { get; set; }
 
         /// <summary>Unix seconds; ignored once there is a cursor.</summary>
         public string? Since { get; set; }
@@ -82,7 +82,7 @@ internal static class EventsCommand
         public string? Until { get; init; }
 
         public Task<Stream> OpenAsync(CancellationToken ct) =>
-            run.Api.StreamEventsAsync(Place, Since, Until, _filters, ct);
+            run.Api.StreamEventsAsync(Cursor, Since, Until, _filters, ct);
 
         public async Task PrintAsync(Stream events, CancellationToken ct)
         {
@@ -98,7 +98,7 @@ internal static class EventsCommand
                 else
                     SingleView.Write(run.Out, document.Json, document.Schema, _format);
                 await run.Out.FlushAsync(ct);
-                Place = evt.Place ?? Place;
+                Cursor = evt.Place ?? Cursor;
             }
         }
 

@@ -29,7 +29,7 @@ internal sealed record PlacementEdit(uint? HttpPort, uint? HttpsPort, string[] A
         var constraints = settings.Constraints?.ToList() ?? throw new CliException(
             ExitCode.Failed, "the manager does not support the gateway's ports and constraints", null, "Upgrade it.");
         foreach (var removed in Removed)
-            if (constraints.RemoveAll(text => Constraint.MeaningOf(text) == Constraint.MeaningOf(removed)) == 0)
+            if (constraints.RemoveAll(text => Constraint.Canonicalize(text) == Constraint.Canonicalize(removed)) == 0)
                 throw new CliException(
                     ExitCode.NotFound, $"--constraint-rm: {removed} is not in the list", null,
                     "See: swarmnet gateway inspect");

@@ -135,7 +135,7 @@ internal static class ImageCommands
     {
         var minAge = run.Parse(OlderThan, DurationSyntax.ParseNanoseconds) ?? 0;
         if (!run.IsOn("--force"))
-            await Confirmation.AskAsync(
+            await Confirmation.PromptAsync(
                 run, "This removes unneeded images, including pushed images that no service uses yet. Continue?", ct);
         using var api = PushedImageClient.OpenLongRunning(run);
         var results = await api.PruneImagesAsync(run.List(Node), minAge / 1_000_000_000, ct);

@@ -33,7 +33,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
         var results = plan.Nodes.ToArray();
         var sent = new long[results.Length];
         _total = results.Where(IsUsable).Sum(node => ImageTransfer.LengthOf(image, node.PresentLayers));
-        _bar = !_isQuiet && run.Context is { ErrorIsTerminal: true, IsDumb: false }
+        _bar = !_isQuiet && run.Context is { ErrorIsTerminal: true, IsDumbTerminal: false }
             ? ProgressPrinter.For(run.Context)
             : null;
         await Parallel.ForAsync(
@@ -86,10 +86,10 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
         var result = await api.PushImageAsync(_reference, node.NodeId, taggedAt, Transfer(omitted), ct);
         if (!result.NeedsAllLayers)
             return (result with { PresentLayers = omitted }, bytes);
-        var whole = ImageTransfer.LengthOf(image, 0);
+        var fullLength = ImageTransfer.LengthOf(image, 0);
         lock (_lock)
-            _total += whole;
-        return (await api.PushImageAsync(_reference, node.NodeId, taggedAt, Transfer(0), ct), bytes + whole);
+            _total += fullLength;
+        return (await api.PushImageAsync(_reference, node.NodeId, taggedAt, Transfer(0), ct), bytes + fullLength);
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> Transfer(int omitted)

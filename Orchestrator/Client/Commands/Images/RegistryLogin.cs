@@ -83,7 +83,7 @@ internal static class RegistryLogin
         }
         else
         {
-            password = run.Context.AskSecret("Password: ");
+            password = run.Context.ReadSecret("Password: ");
         }
         return password is { Length: > 0 }
             ? password

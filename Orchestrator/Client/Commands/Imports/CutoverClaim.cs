@@ -17,7 +17,7 @@ internal static class CutoverClaim
         {
             var current = new OldService(service.Current, spec);
             if (current.Record?.Owner != service.Record?.Owner || current.Record?.Phase != service.Record?.Phase)
-                throw Lost(service);
+                throw ClaimLost(service);
             if (!JsonNode.DeepEquals(current.Original, service.Original))
                 throw new CliException(ExitCode.Conflict, $"Swarm service {service.Name} has just been changed");
             return Claim(service, change(spec));
@@ -26,7 +26,7 @@ internal static class CutoverClaim
     public static Task ChangeClaimedAsync(
         this OldSwarmClient old, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
         old.ChangeServiceAsync(
-            service.Id, spec => IsClaimed(service, spec) ? Claim(service, change(spec)) : throw Lost(service), ct);
+            service.Id, spec => IsClaimed(service, spec) ? Claim(service, change(spec)) : throw ClaimLost(service), ct);
 
     public static async Task<bool> IsClaimedAsync(this OldSwarmClient old, OldService service, CancellationToken ct) =>
         IsClaimed(service, await old.ReadSpecAsync(service.Id, ct));
@@ -36,10 +36,10 @@ internal static class CutoverClaim
     {
         foreach (var service in services)
             if (!await old.IsClaimedAsync(service, ct))
-                throw Lost(service);
+                throw ClaimLost(service);
     }
 
-    public static CliException Lost(OldService service) => new(
+    public static CliException ClaimLost(OldService service) => new(
         ExitCode.Conflict, $"another command has taken over Swarm service {service.Name}", null,
         "Wait until that command has ended, and check the state with swarmnet import swarm.");
 

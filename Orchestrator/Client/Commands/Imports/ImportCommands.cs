@@ -101,11 +101,11 @@ internal static class ImportCommands
     {
         using var import = new ImportRun(run, PlanFlags);
         var state = await import.ReadAsync(ct);
-        var objects = new ObjectPlan(state, Named(run));
-        var plans = CutoverPlan.For(state, Named(run) ?? state.Units);
+        var objects = new ObjectPlan(state, NamedUnits(run));
+        var plans = CutoverPlan.For(state, NamedUnits(run) ?? state.Units);
         foreach (var plan in plans)
             plan.Findings.AddRange(await ManagerCheck.RunAsync(run, state.New, plan, objects.Labels.Count == 0, ct));
-        PlanText.Write(run.Out, state, objects, plans, Named(run) ?? state.Units);
+        PlanText.Write(run.Out, state, objects, plans, NamedUnits(run) ?? state.Units);
         return ExitCode.Ok;
     }
 
@@ -113,7 +113,7 @@ internal static class ImportCommands
     {
         using var import = new ImportRun(run, PrepareFlags);
         var state = await import.ReadAsync(ct);
-        await ObjectImport.RunAsync(import, state, new ObjectPlan(state, Named(run)), CutoverPlan.General(state), ct);
+        await ObjectImport.RunAsync(import, state, new ObjectPlan(state, NamedUnits(run)), CutoverPlan.General(state), ct);
         return ExitCode.Ok;
     }
 
@@ -122,12 +122,12 @@ internal static class ImportCommands
         RequireSelection(run);
         using var import = new ImportRun(run, CutoverFlags);
         var state = await import.ReadAsync(ct);
-        var units = Named(run) ?? [.. state.Units];
+        var units = NamedUnits(run) ?? [.. state.Units];
         foreach (var unit in units.Where(state.IsMoved))
             import.Log($"{unit} is already in swarmnet.");
         var plans = CutoverPlan.For(state, units);
-        var objects = new ObjectPlan(state, Named(run));
-        if (plans.All(plan => plan.IsUnderWay))
+        var objects = new ObjectPlan(state, NamedUnits(run));
+        if (plans.All(plan => plan.IsInProgress))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
         await ObjectImport.RunAsync(
             import, state, objects, [.. CutoverPlan.General(state), .. plans.SelectMany(OpenFindings)], ct);
@@ -152,7 +152,7 @@ internal static class ImportCommands
         return ExitCode.Ok;
 
         static IEnumerable<ImportFinding> OpenFindings(CutoverPlan plan) =>
-            plan.Findings.Where(finding => finding.Blocks || !plan.IsUnderWay);
+            plan.Findings.Where(finding => finding.Blocks || !plan.IsInProgress);
     }
 
     private static async Task<int> RollBackAsync(Invocation run, CancellationToken ct)
@@ -161,7 +161,7 @@ internal static class ImportCommands
         using var import = new ImportRun(run, RollbackFlags);
         var state = await import.ReadAsync(ct);
         await import.Old.RemoveReadersAsync(ct);
-        var plan = new ReturnPlan(state, Named(run) ?? [.. state.Units]);
+        var plan = new SwarmRollbackPlan(state, NamedUnits(run) ?? [.. state.Units]);
         // Once swarmnet's services are gone, a warning would only prolong the downtime.
         import.Require(
             plan.Findings.Where(finding => finding.Blocks || plan.Removed.Count > 0),
@@ -177,7 +177,7 @@ internal static class ImportCommands
         return ExitCode.Ok;
     }
 
-    private static IReadOnlyList<string>? Named(Invocation run) => run.Arguments.Count > 0 ? run.Arguments : null;
+    private static IReadOnlyList<string>? NamedUnits(Invocation run) => run.Arguments.Count > 0 ? run.Arguments : null;
 
     private static void RequireSelection(Invocation run)
     {

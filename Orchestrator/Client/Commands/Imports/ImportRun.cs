@@ -19,7 +19,7 @@ internal sealed class ImportRun : IDisposable
     private const int MaxReasons = 10;
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
 
     private readonly HashSet<string> _given;
 
@@ -101,15 +101,15 @@ internal sealed class ImportRun : IDisposable
     }
 
     /// <param name="goal">printed after "waiting for"</param>
-    /// <param name="obstacles">returns the reasons to keep waiting; empty once the goal is reached</param>
+    /// <param name="waitReasons">returns the reasons to keep waiting; empty once the goal is reached</param>
     /// <exception cref="CliException">the wait timed out</exception>
     public async Task WaitAsync(
-        string goal, Func<CancellationToken, Task<IEnumerable<string>>> obstacles, CancellationToken ct)
+        string goal, Func<CancellationToken, Task<IEnumerable<string>>> waitReasons, CancellationToken ct)
     {
         Log($"Waiting for {goal}");
         List<string> reasons = [];
-        var poller = new Poller(Run.Context.Clock, Period, Run.Error.WriteLine) { Limit = Timeout };
-        if (!await poller.UntilAsync(async () => (reasons = [.. (await obstacles(ct)).Take(MaxReasons)]) is [], ct))
+        var poller = new Poller(Run.Context.Clock, PollInterval, Run.Error.WriteLine) { Limit = Timeout };
+        if (!await poller.UntilAsync(async () => (reasons = [.. (await waitReasons(ct)).Take(MaxReasons)]) is [], ct))
             throw new CliException(ExitCode.NotConverged, $"timed out waiting for {goal}", string.Join('\n', reasons));
     }
 

@@ -53,9 +53,9 @@ internal static class ManagerCheck
             return;
         // Check each host too: all tasks might fit on only some of the hosts, where they would share a copy.
         foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && move.Record.Running > 0))
-            if (await run.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } refused)
+            if (await run.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } rejected)
                 findings.Add(ImportFinding.Blocker(
-                    subject, $"no task fits on {host}, where some of its data is: {refused.Next.Reason}"));
+                    subject, $"no task fits on {host}, where some of its data is: {rejected.Next.Reason}"));
         var desired = move.Old.IsGlobal ? move.Record.Running : placement.Tasks;
         if (placement.Placed >= Math.Min(desired, move.Record.Running))
             return;

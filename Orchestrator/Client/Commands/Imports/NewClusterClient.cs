@@ -26,7 +26,7 @@ internal static class NewClusterClient
         var cluster = await api.ReadClusterTasksAsync(ct);
         var (volumes, unreachable) = await api.GetWithHeaderAsync("/volumes", UnreachableHeader, ct);
         var hosts = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
-        foreach (var image in images.Distinct().Where(image => !ImageName.IsFixed(image)))
+        foreach (var image in images.Distinct().Where(image => !ImageName.IsImmutable(image)))
             hosts[image] = await HostsWithAsync(api, image, ct);
         return cluster with
         {
@@ -36,7 +36,7 @@ internal static class NewClusterClient
             Secrets = await api.ListFilesAsync(TaskFileClient.Secret, null, ct),
             Configs = await api.ListFilesAsync(TaskFileClient.Config, null, ct),
             Volumes = await api.ListVolumesAsync(null, ct),
-            Engines = cluster.Engines with { Reached = Without(cluster.Engines.Reached, unreachable) },
+            Engines = cluster.Engines with { Reachable = Without(cluster.Engines.Reachable, unreachable) },
             EngineVolumes = [.. Items(volumes["Volumes"]).Where(volume => volume["Node"] is not null).Select(Volume)],
             Images = hosts,
         };
@@ -92,7 +92,7 @@ internal static class NewClusterClient
             ServiceId = Label(SwarmPrefix + "service.id"),
             ServiceName = Label(SwarmPrefix + "service.name"),
             NodeId = Label(SwarmPrefix + "node.id"),
-            IsOfSwarmnet = Label(LabelNames.TaskId).Length > 0,
+            IsSwarmnet = Label(LabelNames.TaskId).Length > 0,
             Volumes =
             [
                 .. Items(container["Mounts"]).Where(mount => (string?)mount["Type"] == "volume").Select(mount =>

@@ -163,7 +163,7 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
             }
             catch (CliException e) when (e.Code != ErrorCodes.VersionConflict || attempt == MaxUpdateAttempts)
             {
-                throw OfOldSwarm(e, isTransient: false); // the update may have been applied
+                throw WrapError(e, isTransient: false); // the update may have been applied
             }
             catch (CliException)
             {
@@ -183,12 +183,12 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         }
         catch (CliException e)
         {
-            throw OfOldSwarm(e, e.IsTransient);
+            throw WrapError(e, e.IsTransient);
         }
     }
 
     /// <summary>The transport's own messages and hints are about a swarmnet daemon.</summary>
-    private CliException OfOldSwarm(CliException error, bool isTransient) => error is { Status: null, Where: not null }
+    private CliException WrapError(CliException error, bool isTransient) => error is { Status: null, Where: not null }
         ? new(error.ExitCode, "the request to the old swarm's Docker engine failed", error.Where,
             $"Check --from and its certificates, as with: docker -H {address} info") { IsTransient = isTransient }
         : new(error.ExitCode, $"old swarm: {error.Message}", $"at {address}", error.Status is null ? error.Fix : null)

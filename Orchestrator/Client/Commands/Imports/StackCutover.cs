@@ -23,7 +23,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         var credentials = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var move in plan.Services)
             credentials[move.Old.Name] = Run.IsOn(ImageFlags.WithAuth)
-                ? await ImageChoice.CredentialsAsync(Run, move.Spec.TaskTemplate!.ContainerSpec!.Image, ct)
+                ? await ImagePinning.CredentialsAsync(Run, move.Spec.TaskTemplate!.ContainerSpec!.Image, ct)
                 : null;
         await import.GuardAsync(plan.Units, async () =>
         {
@@ -75,7 +75,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             return;
         import.Log($"Removing service {move.Old.Name} from swarmnet");
         await Run.Api.RemoveServiceAsync(id, CancellationToken.None);
-        throw CutoverClaim.Lost(move.Old);
+        throw CutoverClaim.ClaimLost(move.Old);
     }
 
     /// <summary>The next deployment removes the constraint for the data's node, but keeps a binding.</summary>

@@ -4,10 +4,10 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Carries out a <see cref="ReturnPlan"/>, the rollback to Swarm. A claim marks this command as the only one that may
+/// Carries out a <see cref="SwarmRollbackPlan"/>, the rollback to Swarm. A claim marks this command as the only one that may
 /// change a Swarm service.
 /// </summary>
-internal sealed class SwarmRollback(ImportRun import, OldSwarm old, ReturnPlan plan)
+internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbackPlan plan)
 {
     public Task RunAsync(CancellationToken ct) => import.GuardAsync(plan.Units, async () =>
     {
@@ -30,18 +30,18 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, ReturnPlan p
             var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
             return plan.NewLeftovers(cluster).Concat(plan.OldLeftovers(tasks, cluster.Engines)).Select(x => x.Text);
         }, ct);
-        foreach (var step in plan.Services.OrderBy(step => step.IsBySlot))
+        foreach (var step in plan.Services.OrderBy(step => step.IsPerSlot))
         {
             import.Log($"Starting Swarm service {step.Old.Name}"
                 + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(old.NodeName))}" : ""));
-            await (step.IsBySlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
+            await (step.IsPerSlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
         }
-        if (plan.Services.Exists(step => step.IsBySlot))
+        if (plan.Services.Exists(step => step.IsPerSlot))
             await import.Old.PauseOnlyAsync([], ct);
         await RestoreAsync(ct);
     });
 
-    private Task StartAsync(ServiceReturn step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
+    private Task StartAsync(RollbackStep step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
         step.Old,
         spec => (step.Record with { Phase = CutoverPhase.Returning })
             .Constrain(spec, step.Constraints(old.Nodes), replicas, step.PerNode),
@@ -51,9 +51,9 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, ReturnPlan p
     /// Swarm's constraints cannot name a slot. So the service grows by one replica at a time, while the other nodes
     /// with its data are paused.
     /// </summary>
-    private async Task StartSlotsAsync(ServiceReturn step, CancellationToken ct)
+    private async Task StartSlotsAsync(RollbackStep step, CancellationToken ct)
     {
-        var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning && step.Misplaced(old) is null;
+        var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning && step.MisplacedSlot(old) is null;
         var current = isResumed ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
         if (current == 0)
         {
@@ -69,7 +69,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, ReturnPlan p
             await import.Old.RequireClaimsAsync([step.Old], ct);
             try
             {
-                var node = step.Record.Places[slot - 1];
+                var node = step.Record.SlotNodes[slot - 1];
                 await import.Old.PauseOnlyAsync(node.Length == 0 ? [] : [.. step.Nodes.Except([node])], ct);
                 await StartAsync(step, slot, ct);
                 await import.WaitAsync($"slot {slot} of {step.Old.Name} to be placed", async token =>
@@ -99,18 +99,18 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, ReturnPlan p
             await import.Old.RequireClaimsAsync(pending.Select(step => step.Old), token);
             var now = await import.Old.ReadTasksAsync(token);
             foreach (var step in pending)
-                if (step.Misplaced(now) is { } reason)
+                if (step.MisplacedSlot(now) is { } reason)
                 {
                     await StartAsync(step, replicas: 0, token);
                     throw new CliException(ExitCode.Failed, $"Swarm service {step.Old.Name} was stopped again", reason);
                 }
-            foreach (var step in pending.FindAll(step => step.Missing(now) is null))
+            foreach (var step in pending.FindAll(step => step.WaitReason(now) is null))
             {
                 import.Log($"Restoring the spec of Swarm service {step.Old.Name}");
                 await import.Old.ChangeClaimedAsync(step.Old, step.Record.Restore, token);
                 pending.Remove(step);
             }
-            return pending.Select(step => step.Missing(now)!);
+            return pending.Select(step => step.WaitReason(now)!);
         }, ct);
     }
 }

@@ -58,7 +58,7 @@ internal static class InfoCommand
             WriteHeartbeatSettings(text, swarm.Cluster?.Spec);
             text.List("Address Pools", swarm.Cluster?.DefaultAddrPool, 1);
             if (swarm.Cluster is { DataPathPort: > 0 and var port })
-                text.Line("Data Port", $"{Invariantly.Text(port)}/udp", 1);
+                text.Line("Data Port", $"{Numbers.Text(port)}/udp", 1);
         }
         text.List("Manager Addresses", swarm.RemoteManagers?.Select(manager => manager.Addr), 1);
     }
@@ -67,7 +67,7 @@ internal static class InfoCommand
     {
         if (spec?.Dispatcher is { HeartbeatPeriod: > 0 and var period })
             text.Line("Heartbeat", DurationSyntax.Format(period), 1);
-        foreach (var (name, label) in ClusterLabels.OfSilence)
+        foreach (var (name, label) in ClusterLabels.HeartbeatTimeouts)
             text.Line(name, spec?.Labels?.GetValueOrDefault(label), 1);
     }
 }

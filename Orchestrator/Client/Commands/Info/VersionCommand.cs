@@ -11,13 +11,13 @@ internal static class VersionCommand
         Flags = [Flag.Format("json, or a template like '{{.Client.Version}}'", "-f")],
     };
 
-    public static string Own { get; } = typeof(VersionCommand).Assembly.GetName().Version?.ToString(3) ?? "unknown";
+    public static string ClientVersion { get; } = typeof(VersionCommand).Assembly.GetName().Version?.ToString(3) ?? "unknown";
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var format = run.Text("--format");
         if (string.IsNullOrEmpty(format))
-            run.Out.WriteLine($"Client: swarmnet {Own}");
+            run.Out.WriteLine($"Client: swarmnet {ClientVersion}");
         try
         {
             var server = await run.Api.GetVersionAsync(ct);
@@ -43,7 +43,7 @@ internal static class VersionCommand
         }
         var json = new JsonObject
         {
-            ["Client"] = new JsonObject { ["Version"] = Own },
+            ["Client"] = new JsonObject { ["Version"] = ClientVersion },
             ["Server"] = new JsonObject
             {
                 ["Version"] = server.Version, ["ApiVersion"] = server.ApiVersion,

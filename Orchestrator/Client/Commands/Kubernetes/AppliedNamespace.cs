@@ -28,7 +28,7 @@ internal sealed class AppliedNamespace
     public required IReadOnlyDictionary<string, TaskFileSpecDto> Records { get; init; }
 
     /// <summary>The origins of the stored objects that are deleted, or whose services are gone.</summary>
-    public required IReadOnlySet<string> Forgotten { get; init; }
+    public required IReadOnlySet<string> Removed { get; init; }
 
     /// <summary>Whether a claim of this namespace depends on a given PersistentVolume.</summary>
     private Func<Manifest, bool> Uses { get; init; } = _ => false;
@@ -44,7 +44,7 @@ internal sealed class AppliedNamespace
         if (run.Globals.Namespace is { } flag && namespaced.Find(obj => NamespaceOf(obj) != flag) is { } other)
             throw CliException.Usage(
                 $"{KubeName.Of(other)} is in namespace {other.Namespace}, which does not match --namespace {flag}",
-                $"at {other.Place}", "Remove the flag, or the namespace in the file.");
+                $"at {other.Location}", "Remove the flag, or the namespace in the file.");
         var all = namespaced.Select(NamespaceOf).DefaultIfEmpty(current).Distinct().ToList();
         return manifests.SelectMany(TargetsOf, (manifest, ns) => (manifest, ns))
             .ToLookup(pair => pair.ns, pair => pair.manifest, StringComparer.Ordinal);
@@ -77,7 +77,7 @@ internal sealed class AppliedNamespace
         var isDefined = given.Any(obj => KubeKind.Of(obj) == KubeKind.Namespace);
         var state = await targets.ReadStateAsync(ns, isDefined, ct);
         var steps = ComposeFiles.Read(run, () => new ApplySteps(ns, state, given, []), areManifests: true);
-        ComposeFiles.Tell(run, steps.NewWarnings(given.Select(obj => obj.Place.Source)));
+        ComposeFiles.Warn(run, steps.NewWarnings(given.Select(obj => obj.Location.Source)));
         var records = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A stored Namespace would keep its namespace from being removed.
         foreach (var obj in given.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
@@ -85,16 +85,16 @@ internal sealed class AppliedNamespace
                 >= TaskFileSpecDto.ConfigBytes)
                 throw CliException.Usage(
                     $"{KubeName.Of(obj)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
-                    $"at {obj.Place}");
+                    $"at {obj.Location}");
         return new AppliedNamespace(state)
         {
-            Step = await CheckAsync(targets, ns, state, steps, ct), Records = records, Forgotten = steps.Gone,
+            Step = await CheckAsync(targets, ns, state, steps, ct), Records = records, Removed = steps.Orphaned,
             Uses = steps.Uses,
         };
     }
 
     /// <summary>Needed because each namespace is translated alone, without the claims of the others.</summary>
-    public static void RefuseSharedVolumes(IReadOnlyList<AppliedNamespace> parts, IEnumerable<Manifest> given)
+    public static void RejectSharedVolumes(IReadOnlyList<AppliedNamespace> parts, IEnumerable<Manifest> given)
     {
         foreach (var volume in given.Where(obj => parts.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
             if (parts.Where(ns => ns.Uses(volume)).Select(ns => ns.Step.Name).ToList()
@@ -102,7 +102,7 @@ internal sealed class AppliedNamespace
                 throw new CliException(
                     ExitCode.Conflict,
                     $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "
-                    + "nothing was sent", $"at {volume.Place}",
+                    + "nothing was sent", $"at {volume.Location}",
                     "Give the volume a claimRef with the namespace and name of one claim, and remove its name from "
                     + "the others.");
     }
@@ -119,17 +119,17 @@ internal sealed class AppliedNamespace
         }
         catch (ComposeException e)
         {
-            throw StackConflicts.StillNeeded(e.Problems.Where(problem => problem.IsError)
-                .Select(problem => $"{problem.Place.Source.Name} would become invalid: {problem.Text}"));
+            throw StackConflicts.InUseError(e.Problems.Where(problem => problem.IsError)
+                .Select(problem => $"{problem.Location.Source.Name} would become invalid: {problem.Text}"));
         }
         // If no service changes, the warnings would only report objects that have become unused.
         if (!steps.Plan.Services.IsEmpty)
-            ComposeFiles.Tell(targets.In(ns), steps.NewWarnings([]));
+            ComposeFiles.Warn(targets.In(ns), steps.NewWarnings([]));
         return new AppliedNamespace(state)
         {
             Step = await CheckAsync(targets, ns, state, steps, ct),
             Records = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
-            Forgotten = steps.Gone.Union(deleted),
+            Removed = steps.Orphaned.Union(deleted),
         };
     }
 
@@ -164,7 +164,7 @@ internal sealed class AppliedNamespace
     {
         if (name.Kind == KubeKind.Namespace)
             return Step.IsNew ? "created" : "unchanged";
-        var stored = Forgotten.Contains(name.Origin) ? null : _stored.GetValueOrDefault(name.Origin);
+        var stored = Removed.Contains(name.Origin) ? null : _stored.GetValueOrDefault(name.Origin);
         if (stored is null && !LiveOrigins(State).Contains(name.Origin))
             return "created";
         return stored?.Has(Records[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
@@ -188,14 +188,14 @@ internal sealed class AppliedNamespace
     private static async Task<NamespaceStep> CheckAsync(
         TargetNamespaces targets, string ns, StackState state, ApplySteps steps, CancellationToken ct)
     {
-        if (steps.Rebound.ToList() is [_, ..] rebound)
-            throw targets.In(ns).Hints.Apply(StackConflicts.OtherData(rebound));
+        if (steps.StorageChanges.ToList() is [_, ..] remounted)
+            throw targets.In(ns).Hints.Apply(StackConflicts.StorageChangeError(remounted));
         if (steps.MissingPolicies.ToList() is [_, ..] policies)
             throw new CliException(
                 ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
                 string.Join('\n', policies), "Apply a corrected NetworkPolicy, or delete it.");
         state = await state.CompareSecretsAsync(targets.In(ns), steps.Plan, ct);
-        return await targets.CheckAsync(ns, steps.Quota, steps.Plan, state, steps.Between(state), ct);
+        return await targets.CheckAsync(ns, steps.Quota, steps.Plan, state, steps.Diff(state), ct);
     }
 
     private static IEnumerable<string> LiveOrigins(StackState state) =>
@@ -214,7 +214,7 @@ internal sealed class AppliedNamespace
                 yield return Write(
                     "rotate", origin, record, ct => api.CreateFileVersionAsync(kind, stored.Config.Id, record, ct));
         foreach (var (origin, stored) in _stored)
-            if (Forgotten.Contains(origin) && !Records.ContainsKey(origin))
+            if (Removed.Contains(origin) && !Records.ContainsKey(origin))
                 yield return Write("remove", origin, null, ct => api.RemoveFileAsync(kind, stored.Config.Id, ct));
     }
 
@@ -224,7 +224,7 @@ internal sealed class AppliedNamespace
         return new(Step.Run, $"{verb} config", name, send)
         {
             Subject = origin, Body = record, Phase = DeploymentPhases.Finish,
-            Explain = StackRequest.NeedsAdministrator,
+            MapError = StackRequest.NeedsAdministrator,
         };
     }
 }

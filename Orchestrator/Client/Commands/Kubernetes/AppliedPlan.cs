@@ -13,10 +13,10 @@ internal sealed record AppliedPlan(
     /// Translates the objects, and retries without the stored objects that caused errors. A stored object can become
     /// invalid after an interrupted command or an upgrade, and must not block changes to other objects.
     /// </summary>
-    /// <param name="mayLeaveOut">whether the object with this origin may be left out</param>
+    /// <param name="maySkip">whether the object with this origin may be left out</param>
     /// <exception cref="ComposeException">errors in the other objects</exception>
     public static AppliedPlan Of(
-        string ns, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> mayLeaveOut,
+        string ns, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> maySkip,
         IReadOnlyList<ExistingObject> existing, GatewayPortsDto gateway)
     {
         var objects = stored.ToDictionary(obj => obj.Source.Path, StringComparer.Ordinal);
@@ -33,15 +33,15 @@ internal sealed record AppliedPlan(
             catch (ComposeException e)
             {
                 var count = invalid.Count;
-                LeaveOutInvalid(e);
+                SkipInvalid(e);
                 if (invalid.Count == count)
                     throw;
             }
 
-        void LeaveOutInvalid(ComposeException failure)
+        void SkipInvalid(ComposeException failure)
         {
             foreach (var error in failure.Problems.Where(problem => problem.IsError))
-                if (objects.GetValueOrDefault(error.Place.Source.Path) is { } obj && mayLeaveOut(obj.Origin))
+                if (objects.GetValueOrDefault(error.Location.Source.Path) is { } obj && maySkip(obj.Origin))
                 {
                     objects.Remove(obj.Source.Path);
                     invalid[obj.Origin] = error;
@@ -63,11 +63,11 @@ internal sealed record AppliedPlan(
             Gateway = gateway,
         };
         var plan = input.Manifests.IsEmpty ? new ManifestPlan([], []) : ManifestPlanner.Plan(input);
-        var own = plan.Namespaces.FirstOrDefault(obj => obj.Namespace == ns);
-        var stack = own?.Stack ?? new StackPlan
+        var nsPlan = plan.Namespaces.FirstOrDefault(obj => obj.Namespace == ns);
+        var stack = nsPlan?.Stack ?? new StackPlan
         {
             Name = StackNames.Applied, Services = [], Networks = [], Secrets = [], Configs = [], Warnings = [],
         };
-        return new(stack with { IsFromManifests = true, Warnings = plan.Warnings }, own?.Quota, []);
+        return new(stack with { IsFromManifests = true, Warnings = plan.Warnings }, nsPlan?.Quota, []);
     }
 }

@@ -13,7 +13,7 @@ internal static class ApplyCommand
             "swarmnet apply -f deployment.yaml -f service.yaml", "swarmnet apply -n shop -R -f manifests/",
             "kustomize build overlays/production | swarmnet apply -f -",
         ],
-        Flags = [.. KubectlFlags.Create(), .. StackImages.Flags(usual: ImageFlags.Changed)],
+        Flags = [.. KubectlFlags.Create(), .. StackImages.Flags(defaultValue: ImageFlags.Changed)],
     };
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
@@ -28,7 +28,7 @@ internal static class ApplyCommand
         var namespaces = new List<AppliedNamespace>();
         foreach (var given in groups)
             namespaces.Add(await AppliedNamespace.PreviewApplyAsync(run, targets, given.Key, [.. given], ct));
-        AppliedNamespace.RefuseSharedVolumes(namespaces, manifests);
+        AppliedNamespace.RejectSharedVolumes(namespaces, manifests);
         await AppliedNamespace.DeployAsync(namespaces, dryRun is not null, ct);
         foreach (var manifest in manifests)
         {

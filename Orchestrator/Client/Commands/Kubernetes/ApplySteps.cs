@@ -31,9 +31,9 @@ internal sealed class ApplySteps
         var existing = ExistingObjects.In(ns, state, StackNames.Applied);
         _before = AppliedPlan.Of(ns, stored, [], _ => true, existing, state.Gateway);
         // Other commands have removed the services of these objects, which must not be created again.
-        Gone = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
+        Orphaned = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
-        var kept = stored.Where(obj => !_named.Contains(obj.Origin) && !Gone.Contains(obj.Origin));
+        var kept = stored.Where(obj => !_named.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
         _translateWithout = omitted => AppliedPlan.Of(
             ns, kept, [.. given.Where(obj => obj != omitted)], _before.Invalid.ContainsKey, existing,
             state.Gateway);
@@ -42,7 +42,7 @@ internal sealed class ApplySteps
     }
 
     /// <summary>The origins of stored workloads that have no service.</summary>
-    public ImmutableHashSet<string> Gone { get; }
+    public ImmutableHashSet<string> Orphaned { get; }
 
     /// <summary>The part of the translation that is to be sent.</summary>
     public StackPlan Plan { get; }
@@ -64,17 +64,17 @@ internal sealed class ApplySteps
         var known = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
         var given = givenFiles.ToHashSet();
         // If two objects have the same warning, the one in the given files counts as new.
-        foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Place.Source)))
+        foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Location.Source)))
             if (known.GetValueOrDefault(warning.Text) > 0)
                 known[warning.Text]--;
             else
                 yield return warning;
         foreach (var (_, error) in _after.Invalid.OrderBy(pair => pair.Key, StringComparer.Ordinal))
-            yield return new(error.Place, $"ignored until it is applied again or deleted: {error.Text}", false);
+            yield return new(error.Location, $"ignored until it is applied again or deleted: {error.Text}", false);
     }
 
     /// <summary>Workloads that the command does not name, but that would start on other data.</summary>
-    public IEnumerable<ServiceSpecDto> Rebound => Plan.Services.Select(service => service.Spec)
+    public IEnumerable<ServiceSpecDto> StorageChanges => Plan.Services.Select(service => service.Spec)
         .Where(spec => !IsNamed(spec.Labels) && Storage(LiveService(spec.Name)!.Spec).Except(Storage(spec)).Any());
 
     /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
@@ -99,9 +99,9 @@ internal sealed class ApplySteps
     }
 
     /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
-    public StackSteps Between(StackState state)
+    public StackSteps Diff(StackState state)
     {
-        var steps = StackSteps.Between(Plan, state, prunes: false).Pruning(_after.Stack, state);
+        var steps = StackSteps.Diff(Plan, state, prunes: false).WithPruning(_after.Stack, state);
         // The translation need not list the files of a stored Secret or ConfigMap, so only named ones lose any.
         return steps with
         {
@@ -139,7 +139,7 @@ internal sealed class ApplySteps
             Backups = _after.Stack.Backups.RemoveAll(backup => !_named.Contains(backup.Origin)),
             Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
             Secrets = Files(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
-            Configs = Files(_after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesPage),
+            Configs = Files(_after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
         };
     }
 
@@ -176,11 +176,11 @@ internal sealed class ApplySteps
     {
         return spec with
         {
-            Labels = spec.Labels!.Where(label => !IsOfAutoscaling(label.Key))
-                .Concat(source.Labels!.Where(label => IsOfAutoscaling(label.Key))).ToDictionary(),
+            Labels = spec.Labels!.Where(label => !IsAutoscaleLabel(label.Key))
+                .Concat(source.Labels!.Where(label => IsAutoscaleLabel(label.Key))).ToDictionary(),
         };
 
-        static bool IsOfAutoscaling(string label) => label == ManifestLabels.Autoscaler
+        static bool IsAutoscaleLabel(string label) => label == ManifestLabels.Autoscaler
             || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
     }
 
@@ -200,7 +200,7 @@ internal sealed class ApplySteps
     {
         // A merged spec may refer to files that no translation has.
         var references = services.SelectMany(
-            service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Place)).ToList();
+            service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Location)).ToList();
         var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
         return
         [

@@ -9,16 +9,16 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class ChartPasswords
 {
     /// <summary>One warning for each replaced secret of a chart that a service with persistent data uses.</summary>
-    public static IEnumerable<ComposeProblem> Warnings(NamespacePlan space, StackSteps steps) =>
+    public static IEnumerable<ComposeProblem> Warnings(NamespacePlan ns, StackSteps steps) =>
         from step in steps.Secrets
         where step.Kind == FileStepKind.Replace && IsFromChart(step.Wanted!.Labels!)
-        join file in space.Stack.Secrets on step.Name equals file.Name
-        let user = space.Stack.Services.FirstOrDefault(
+        join file in ns.Stack.Secrets on step.Name equals file.Name
+        let user = ns.Stack.Services.FirstOrDefault(
             service => HasData(service.Spec) && service.Spec.SecretNames().Contains(file.Name))
         where user is not null
-        select new ComposeProblem(file.Place, $"secret {file.Name} gets a new value, but the data of {user.Spec.Name} "
+        select new ComposeProblem(file.Location, $"secret {file.Name} gets a new value, but the data of {user.Spec.Name} "
             + "may need the old one. If the chart generates it at random, set it in the chart's values. To restore "
-            + $"the old value, run: swarmnet secret rollback --namespace {space.Namespace} {file.Name}",
+            + $"the old value, run: swarmnet secret rollback --namespace {ns.Namespace} {file.Name}",
             IsError: false);
 
     private static bool IsFromChart(IReadOnlyDictionary<string, string> labels) =>

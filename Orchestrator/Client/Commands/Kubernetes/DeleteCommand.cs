@@ -24,7 +24,7 @@ internal static class DeleteCommand
         Flags =
         [
             .. KubectlFlags.Create(), Flag.Switch(IgnoreMissing, "Do not fail if an object does not exist"),
-            .. StackImages.Flags(usual: ImageFlags.Changed),
+            .. StackImages.Flags(defaultValue: ImageFlags.Changed),
         ],
     };
 
@@ -151,7 +151,7 @@ internal static class DeleteCommand
         if (name != TargetNamespaces.Default)
             await CommonNetworks.RemoveUnusedAsync(run, TextWriter.Null, ct);
         var attempts = 0;
-        var refusals = 0;
+        var conflicts = 0;
         await new Poller(run.Context.Clock, RetryDelay, run.Error.WriteLine).UntilAsync(async () =>
         {
             try
@@ -164,7 +164,7 @@ internal static class DeleteCommand
             {
                 return true; // an earlier attempt succeeded, but its response was lost
             }
-            catch (CliException e) when (e.Code == ErrorCodes.InUse && ++refusals < NamespaceAttempts)
+            catch (CliException e) when (e.Code == ErrorCodes.InUse && ++conflicts < NamespaceAttempts)
             {
                 return false;
             }

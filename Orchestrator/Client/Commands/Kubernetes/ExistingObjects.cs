@@ -10,31 +10,31 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class ExistingObjects
 {
     /// <param name="stack">the stack being deployed; its objects are omitted, because its files define them</param>
-    public static ImmutableArray<ExistingObject> In(string space, StackState state, string stack)
+    public static ImmutableArray<ExistingObject> In(string ns, StackState state, string stack)
     {
         var applied = StoredObject.In(state).Where(_ => stack != StackNames.Applied).ToDictionary(obj => obj.Origin);
         return
         [
             .. OfFiles(KeyFiles.Secret, state.Secrets), .. OfFiles(KeyFiles.ConfigMap, state.Configs),
-            .. Claims(space, applied.Keys),
+            .. Claims(ns, applied.Keys),
         ];
 
         IEnumerable<ExistingObject> OfFiles(string kind, IEnumerable<TaskFileDto> files) =>
             from file in files
             where StackNames.Of(file.Spec.Labels) != stack
-            let owner = OwnerOf(space, kind, file.Spec)
+            let owner = OwnerOf(ns, kind, file.Spec)
             where owner is not null
             group file.Spec.Name! by owner into names
             select WithKeys(names.Key, [.. names], applied.GetValueOrDefault($"{kind}/{names.Key.Name}"));
     }
 
-    private static ExistingObject? OwnerOf(string space, string kind, TaskFileSpecDto file)
+    private static ExistingObject? OwnerOf(string ns, string kind, TaskFileSpecDto file)
     {
         var stack = StackNames.Of(file.Labels);
         if (StackNames.OriginOf(file.Labels)?.Split('/') is [var origin, var name])
-            return origin == kind ? new(space, kind, name, stack == StackNames.Applied ? null : stack) : null;
+            return origin == kind ? new(ns, kind, name, stack == StackNames.Applied ? null : stack) : null;
         return string.IsNullOrEmpty(stack) && file.Name!.Split('.') is [var prefix, _, ..]
-            ? new(space, kind, prefix, null)
+            ? new(ns, kind, prefix, null)
             : null;
     }
 
@@ -60,11 +60,11 @@ internal static class ExistingObjects
     }
 
     /// <summary>Empty if a PersistentVolume is applied: a claim's data may then differ from its named volume.</summary>
-    private static IEnumerable<ExistingObject> Claims(string space, IEnumerable<string> origins)
+    private static IEnumerable<ExistingObject> Claims(string ns, IEnumerable<string> origins)
     {
         var names = origins.Select(origin => origin.Split('/')).ToLookup(parts => parts[0], parts => parts[^1]);
         return names.Contains("PersistentVolume")
             ? []
-            : names[VolumeClaims.Kind].Select(name => new ExistingObject(space, VolumeClaims.Kind, name, null));
+            : names[VolumeClaims.Kind].Select(name => new ExistingObject(ns, VolumeClaims.Kind, name, null));
     }
 }

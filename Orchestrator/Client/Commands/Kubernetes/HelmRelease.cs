@@ -37,18 +37,18 @@ internal sealed class HelmRelease
         Plan = ns.Stack with { IsFromManifests = true };
         if (ns.Hooks.IsEmpty)
             return;
-        var own = ServicesInFiles();
-        _isUnfinished = _live.Count == 0 || own.Exists(IsUnfinishedInstallHook);
+        var deployed = ServicesInFiles();
+        _isUnfinished = _live.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
         if (!_isUnfinished)
             Plan = Plan with
             {
-                Secrets = Kept(Plan.Secrets, state.Secrets), Configs = Kept(Plan.Configs, state.Configs),
+                Secrets = KeepHookData(Plan.Secrets, state.Secrets), Configs = KeepHookData(Plan.Configs, state.Configs),
             };
         if (!Plan.Services.Any(IsHookJob))
             return;
         _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
-        _repeatsRelease = !_forcesUpgrade && own.Count > 0
-            && own.TrueForAll(service => service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
+        _repeatsRelease = !_forcesUpgrade && deployed.Count > 0
+            && deployed.TrueForAll(service => service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
         if (_isUnfinished || _repeatsRelease)
             _action = HelmHook.Install;
         Plan = Plan with { Services = [.. Ordered()] };
@@ -122,7 +122,7 @@ internal sealed class HelmRelease
         && ServiceOptions.Schedule.Read(service.Spec.Labels).Length == 0;
 
     /// <summary>Keeps the data of existing hook files: charts use a hook to generate a password only once.</summary>
-    private ImmutableArray<PlannedFile> Kept(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
+    private ImmutableArray<PlannedFile> KeepHookData(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
     {
         var names = existing.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return [.. planned.Select(file => IsKept(file) ? file with { Request = null } : file)];
@@ -139,23 +139,23 @@ internal sealed class HelmRelease
         string[] previous = [];
         foreach (var hook in HooksOf($"pre-{_action}"))
         {
-            yield return After(hook, previous);
+            yield return WithDependencies(hook, previous);
             previous = [$"{hook.Spec.Name}:completed"];
         }
         var workloads = Plan.Services.RemoveAll(IsHookJob);
         // A long-running hook, such as a database, serves the hook jobs and so must not wait for them.
         foreach (var workload in workloads)
-            yield return After(workload, HookOf(workload.Spec.Labels) is null ? previous : []);
+            yield return WithDependencies(workload, HookOf(workload.Spec.Labels) is null ? previous : []);
         var servers = workloads.Where(item => item.Spec.Mode?.ReplicatedJob is null).Select(item => item.Spec.Name!);
         previous = [.. previous.Concat(servers).Take(Core.Model.StartOrder.MaxServices)];
         foreach (var hook in HooksOf($"post-{_action}"))
         {
-            yield return After(hook, previous);
+            yield return WithDependencies(hook, previous);
             previous = [$"{hook.Spec.Name}:completed"];
         }
     }
 
-    private PlannedService After(PlannedService service, string[] awaited)
+    private PlannedService WithDependencies(PlannedService service, string[] awaited)
     {
         if (_action == HelmHook.Install)
             service = WithLabel(service, WorkloadLabels.Install, _digest);
@@ -182,13 +182,13 @@ internal sealed class HelmRelease
             Labels = Sorted(spec.Labels).SetItem(WorkloadLabels.Hook, phase).Remove(ServiceOptions.TimeToLive.Label),
             TaskTemplate = spec.TaskTemplate with
             {
-                ContainerSpec = container with { Labels = Sorted(container.Labels).SetItem(RunLabel, RunOf(name)) },
+                ContainerSpec = container with { Labels = Sorted(container.Labels).SetItem(RunLabel, RunIdOf(name)) },
             },
         };
     }
 
     /// <summary>The value of <see cref="RunLabel"/>. An unchanged value marks the release as repeated.</summary>
-    private string RunOf(string name)
+    private string RunIdOf(string name)
     {
         var job = _live.GetValueOrDefault(name);
         var release = _action == HelmHook.Install ? HelmHook.Install : _digest;

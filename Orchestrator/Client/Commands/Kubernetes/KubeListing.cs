@@ -42,7 +42,7 @@ internal static class KubeListing
                 if ((await run.Api.ExplainServiceAsync(item.Service.Id, ct)).Autoscaling is { } scaling)
                     rows.Add(AutoscalerRows.Of(item, scaling));
         if (kinds.Contains(KubeKind.Service))
-            rows.AddRange(KubeServiceRows.Of(await StackState.AnyNamesAsync(run, null, ct), services));
+            rows.AddRange(KubeServiceRows.Of(await StackState.TryListNamesAsync(run, null, ct), services));
         return
         [
             .. kinds.SelectMany(kind =>

@@ -9,12 +9,12 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <summary>Tasks as pods. Pure.</summary>
 internal static class PodRows
 {
-    public static bool IsWanted(TaskDto task) =>
+    public static bool IsActive(TaskDto task) =>
         task.DesiredState is "ready" or "running" or "complete" && !HasEnded(task);
 
     /// <summary>A running task has an error while its readiness probe fails or its node is down.</summary>
     public static bool IsReady(TaskDto task) =>
-        IsWanted(task) && task.Status is { State: "running", Err: null or "" };
+        IsActive(task) && task.Status is { State: "running", Err: null or "" };
 
     /// <summary>The containers' names and images, as in a pod's spec.</summary>
     public static IEnumerable<(string Name, string Image)> ContainersOf(ServiceSpecDto service, TaskSpecDto? task) =>
@@ -36,7 +36,7 @@ internal static class PodRows
     {
         foreach (var slot in tasks.GroupBy(task => TextFormat.Slot(task) ?? task.NodeId ?? ""))
         {
-            var ordered = slot.OrderByDescending(IsWanted).ThenByDescending(task => task.CreatedAt).ToList();
+            var ordered = slot.OrderByDescending(IsActive).ThenByDescending(task => task.CreatedAt).ToList();
             var shown = ordered.Where(task => !HasEnded(task) || (task == ordered[0] && IsResult(task)));
             var hasFailed = ordered.Find(HasEnded)?.Status.State is "failed" or "rejected";
             foreach (var task in shown)
@@ -89,7 +89,7 @@ internal static class PodRows
                 ("RESTARTS", KubeRow.Count(failures + others.Sum(item => item.Restarts))),
             ],
             WideCells = [("IP", address ?? KubeRow.None), ("NODE", host ?? KubeRow.None)],
-            Problem = IsWanted(task) || HasEnded(task) ? task.Status.Err : null,
+            Problem = IsActive(task) || HasEnded(task) ? task.Status.Err : null,
             Spec = new() { ["nodeName"] = host, ["containers"] = ToJson(containers) },
             Status = new()
             {
@@ -117,7 +117,7 @@ internal static class PodRows
     {
         "complete" => "Completed",
         _ when HasEnded(task) => "Error",
-        _ when !IsWanted(task) => "Terminating",
+        _ when !IsActive(task) => "Terminating",
         "new" or "allocated" or "pending" => "Pending",
         _ when task.Status.Restarting ?? LegacyErrors.IsRestarting(task.Status) => "CrashLoopBackOff",
         "running" => "Running",

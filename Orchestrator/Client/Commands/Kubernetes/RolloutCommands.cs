@@ -103,7 +103,7 @@ internal static class RolloutCommands
         var service = workload.Service;
         var earlier = run.Count(ToRevision) is > 0 and var number
             ? await run.Api.GetRevisionSpecAsync(service.Id, number, ct) ?? throw new CliException(
-                ExitCode.NotFound, $"{workload.Name} has no stored revision {Invariantly.Text(number)}", null,
+                ExitCode.NotFound, $"{workload.Name} has no stored revision {Numbers.Text(number)}", null,
                 $"See: swarmnet rollout history {workload.Name}")
             : await PreviousAsync(run, service, ct)
                 ?? throw new CliException(ExitCode.Failed, $"{workload.Name} has no earlier pod template");
@@ -129,7 +129,7 @@ internal static class RolloutCommands
         var files = names.Count == 0 ? [] : await run.Api.ListFilesAsync(kind, null, ct);
         return names.ToDictionary(name => name, name => files.FirstOrDefault(file => file.Spec.Name == name)?.Id
             ?? throw new CliException(
-                ExitCode.NotFound, $"that revision uses {kind.Word} {name}, which no longer exists", null,
+                ExitCode.NotFound, $"that revision uses {kind.Name} {name}, which no longer exists", null,
                 $"Create it again, or choose another revision with {ToRevision}."), StringComparer.Ordinal);
     }
 
@@ -156,14 +156,14 @@ internal static class RolloutCommands
     {
         // An update without a pod would keep the stored one.
         TaskTemplate = earlier.TaskTemplate! with { Pod = earlier.TaskTemplate.Pod ?? new PodDto() },
-        Labels = LabelsOf(current).Where(label => !IsOfPods(label.Key))
-            .Concat(LabelsOf(earlier).Where(label => IsOfPods(label.Key))).ToDictionary(StringComparer.Ordinal),
+        Labels = LabelsOf(current).Where(label => !IsPodLabel(label.Key))
+            .Concat(LabelsOf(earlier).Where(label => IsPodLabel(label.Key))).ToDictionary(StringComparer.Ordinal),
     };
 
     private static IReadOnlyDictionary<string, string> LabelsOf(ServiceSpecDto spec) =>
         spec.Labels ?? ImmutableDictionary<string, string>.Empty;
 
-    private static bool IsOfPods(string label) => label == StackLabels.Image || label == ServiceOptions.Pull.Label
+    private static bool IsPodLabel(string label) => label == StackLabels.Image || label == ServiceOptions.Pull.Label
         || ServiceOptions.Find(label) is { ReplacesTasks: true };
 
     private static async Task<int> RestartAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
@@ -172,9 +172,9 @@ internal static class RolloutCommands
         var image = spec.Container().Image;
         spec.Task().ForceUpdate++;
         // Users restart a workload to get a tag's new image. A digest from the manifest is kept.
-        if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written && written == ImageChoice.Tagged(image)
+        if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written && written == ImagePinning.StripDigest(image)
             && written != image && !ImageFlags.MayBePreloaded(spec))
-            await ImageChoice.PinAsync(run, spec, isNamed: false, auth: null, image, ct);
+            await ImagePinning.PinAsync(run, spec, isNamed: false, auth: null, image, ct);
         await ServiceUpdateCalls.UpdateAsync(run, workload.Service, rollback: false, auth: null, ct);
         run.Out.WriteLine($"{workload.Name} restarted");
         return ExitCode.Ok;
@@ -188,7 +188,7 @@ internal static class RolloutCommands
         {
             var changes = (revision.Changes ?? []).Where(change => change.Field != $"Labels.{StackLabels.Image}");
             var cause = string.Join("; ", changes.Select(SpecChanges.Line));
-            table.Add(Invariantly.Text(revision.Number), cause.Length > 0 ? cause : KubeRow.None);
+            table.Add(Numbers.Text(revision.Number), cause.Length > 0 ? cause : KubeRow.None);
         }
         run.Out.WriteLine(workload.Name);
         table.WriteTo(run.Out);

@@ -40,12 +40,12 @@ internal static class SpecMerge
 
     private static JsonArray? MergeItems(Func<JsonNode, string> key, JsonNode? live, JsonNode? before, JsonNode? after)
     {
-        var (own, old, wanted) = (Items(live).ToLookup(key), Items(before).ToLookup(key), Items(after).ToLookup(key));
+        var (current, old, desired) = (Items(live).ToLookup(key), Items(before).ToLookup(key), Items(after).ToLookup(key));
         var merged = new JsonArray(
         [
-            .. Items(live).Where(item => !old.Contains(key(item)) || wanted.Contains(key(item)))
-                .Select(item => Merge("", item, old[key(item)].FirstOrDefault(), wanted[key(item)].FirstOrDefault())),
-            .. Items(after).Where(item => !old.Contains(key(item)) && !own.Contains(key(item)))
+            .. Items(live).Where(item => !old.Contains(key(item)) || desired.Contains(key(item)))
+                .Select(item => Merge("", item, old[key(item)].FirstOrDefault(), desired[key(item)].FirstOrDefault())),
+            .. Items(after).Where(item => !old.Contains(key(item)) && !current.Contains(key(item)))
                 .Select(item => item.DeepClone()),
         ]);
         return merged.Count == 0 && after is null ? null : merged;

@@ -23,10 +23,10 @@ internal static class WorkloadRows
                 ("IMAGES", List(containers.Select(item => item.Image))),
             ],
         };
-        var wanted = tasks.Where(PodRows.IsWanted).ToList();
+        var active = tasks.Where(PodRows.IsActive).ToList();
         row = workload.Name.Kind == KubeKind.CronJob ? OfCronJob(row, service, now)
-            : workload.Name.Kind == KubeKind.Job ? OfJob(row, service, wanted.Count, now)
-            : OfReplicas(row, service, wanted, wanted.Count(task => upToDate.Contains(task.Id)));
+            : workload.Name.Kind == KubeKind.Job ? OfJob(row, service, active.Count, now)
+            : OfReplicas(row, service, active, active.Count(task => upToDate.Contains(task.Id)));
         if (workload.Name.Kind != KubeKind.CronJob)
             row.Spec["template"] =
                 new JsonObject { ["spec"] = new JsonObject { ["containers"] = PodRows.ToJson(containers) } };

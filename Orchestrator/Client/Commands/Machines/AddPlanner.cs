@@ -63,15 +63,15 @@ internal sealed class AddPlanner(
 
     /// <param name="name">the host as the user named it</param>
     /// <param name="info">null if no daemon responds</param>
-    /// <param name="founds">the host creates the cluster</param>
+    /// <param name="initsCluster">the host creates the cluster</param>
     /// <exception cref="CliException">all reasons why the host cannot be added</exception>
-    public AddPlan Plan(string name, MachineFacts facts, InfoDto? info, bool founds)
+    public AddPlan Plan(string name, MachineFacts facts, InfoDto? info, bool initsCluster)
     {
         if (info is { Swarm.LocalNodeState: not "inactive" })
             return OfMember(facts, info.Swarm);
         List<string> problems = [], warnings = [];
         var joinStep = asManagers ? MembershipStep.JoinAsManager : MembershipStep.JoinAsWorker;
-        var step = founds ? MembershipStep.Init : joinStep;
+        var step = initsCluster ? MembershipStep.Init : joinStep;
         if (info is null && facts.Has("membership"))
             problems.Add("The host has the state of a cluster in /var/lib/swarmnet, but no daemon responds. "
                 + "Start it with \"systemctl start swarmnet\", or delete the state.");
@@ -89,12 +89,12 @@ internal sealed class AddPlanner(
         var isConfigured = step != MembershipStep.JoinAsWorker && facts.Has("advertise-addr");
         if (isConfigured && advertise is not null)
             warnings.Add("the daemon's own advertise-addr setting applies instead of --advertise-addr");
-        var address = !isConfigured && (founds || advertise is not null) ? AddressOf(facts, problems) : null;
+        var address = !isConfigured && (initsCluster || advertise is not null) ? AddressOf(facts, problems) : null;
         if (address is not null && OwnerOf(address) is { } owner)
             problems.Add($"{owner} has the same address, {address}. Choose another with --advertise-addr SUBNET.");
         var hostname = info?.Name is { Length: > 0 } configured ? configured : facts.Hostname;
         CheckHostname(hostname, problems);
-        Installation.Require(problems);
+        Installation.ThrowIfAny(problems);
         _plannedNames[hostname] = name;
         if (address is not null)
             _plannedAddresses[address] = name;

@@ -49,7 +49,7 @@ internal sealed record Installation(MachineBinary Binary, bool Copies, string? U
     }
 
     /// <exception cref="CliException">there is a problem</exception>
-    public static void Require(IReadOnlyList<string> problems)
+    public static void ThrowIfAny(IReadOnlyList<string> problems)
     {
         if (problems.Count > 0)
             throw new CliException(

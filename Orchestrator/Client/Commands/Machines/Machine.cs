@@ -44,7 +44,7 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
         Report("connecting");
         _shell = new MachineShell(context.StartSsh(address.ShellArguments), context.Clock);
         _handler = new MachineApiHandler(_shell);
-        _api = new ApiClient(ApiAddress.Through(address, _handler), context.Clock) { Timeout = RequestTimeout };
+        _api = new ApiClient(ApiAddress.OverSsh(address, _handler), context.Clock) { Timeout = RequestTimeout };
         await _shell.OpenAsync(ct);
     }
 
@@ -95,13 +95,13 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
 
     /// <summary>Waits until <paramref name="problem"/> returns null. A failed request counts as a problem.</summary>
     /// <param name="goal">printed after "the node did not"</param>
-    public async Task WaitAsync(string goal, TimeSpan limit, Func<Task<string?>> problem, CancellationToken ct)
+    public async Task WaitAsync(string goal, TimeSpan timeout, Func<Task<string?>> problem, CancellationToken ct)
     {
         string? last = null;
-        var poller = new Poller(context.Clock, PollInterval) { Limit = limit };
+        var poller = new Poller(context.Clock, PollInterval) { Limit = timeout };
         if (!await poller.UntilAsync(async () => (last = await ProblemAsync()) is null, ct))
             throw new CliException(
-                ExitCode.NotConverged, $"the node did not {goal} within {DurationSyntax.Format(limit.Ticks * 100)}",
+                ExitCode.NotConverged, $"the node did not {goal} within {DurationSyntax.Format(timeout.Ticks * 100)}",
                 last, "See \"journalctl -u swarmnet\" and \"swarmnet doctor\" on the host.");
 
         async Task<string?> ProblemAsync()

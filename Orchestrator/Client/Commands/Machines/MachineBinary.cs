@@ -36,8 +36,8 @@ internal sealed record MachineBinary(ReadOnlyMemory<byte> Content, string Digest
                     + $"scripts/publish.sh with {FlagName}.");
             }
         }).ToList();
-        return binaries.GroupBy(binary => binary.Architecture).FirstOrDefault(same => same.Count() > 1) is { } twice
-            ? throw CliException.Usage($"{FlagName} names several executables for {twice.Key}")
+        return binaries.GroupBy(binary => binary.Architecture).FirstOrDefault(same => same.Count() > 1) is { } duplicate
+            ? throw CliException.Usage($"{FlagName} names several executables for {duplicate.Key}")
             : binaries;
     }
 

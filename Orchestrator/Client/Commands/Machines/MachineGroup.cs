@@ -12,7 +12,7 @@ internal sealed class MachineGroup : IDisposable
     private const int MaxParallel = 10;
 
     private readonly Invocation _run;
-    private readonly Lock _printing = new();
+    private readonly Lock _printLock = new();
     private readonly string? _filePassword;
     private string? _typedPassword;
 
@@ -38,7 +38,7 @@ internal sealed class MachineGroup : IDisposable
             await TryAsync(machine, () => machine.ConnectAsync(ct));
         // After the prompts of ssh: the runtime keeps the terminal's echo off once it has read a password.
         foreach (var machine in All)
-            await TryAsync(machine, () => machine.Shell.LoginAsync(refused => Password(machine, refused), ct));
+            await TryAsync(machine, () => machine.Shell.LoginAsync(failures => Password(machine, failures), ct));
         await InParallelAsync(All, machine => machine.InspectAsync(locks: !IsDryRun, ct), ct);
     }
 
@@ -92,32 +92,32 @@ internal sealed class MachineGroup : IDisposable
 
     /// <summary>Spaces are part of a password.</summary>
     private static string ParsePassword(byte[] bytes) =>
-        SavedText.Decode(bytes).TrimEnd('\r', '\n') is { Length: > 0 } line && !line.Any(char.IsControl)
+        TextFile.Decode(bytes).TrimEnd('\r', '\n') is { Length: > 0 } line && !line.Any(char.IsControl)
             ? line
             : throw new FormatException("it must hold one line with the password");
 
     private void Fail(Machine machine, CliException error)
     {
         machine.Failure = error;
-        lock (_printing)
+        lock (_printLock)
             new CliException(error.ExitCode, $"{machine.Name}: {error.Message}", error.Where, error.Fix)
                 .WriteTo(_run.Error);
     }
 
     private void Print(string line)
     {
-        lock (_printing)
+        lock (_printLock)
             _run.Error.WriteLine(line);
     }
 
-    private string Password(Machine machine, int refused)
+    private string Password(Machine machine, int failures)
     {
         if (_filePassword is not null)
-            return refused == 0
+            return failures == 0
                 ? _filePassword
                 : throw new CliException(ExitCode.Failed, $"sudo refused the password in {PasswordFlag}");
-        var previous = refused == 0 ? _typedPassword : null;
-        var typed = _run.Context.AskSecret($"{(refused > 0 ? "Wrong password. " : "")}sudo password for {machine.Name}"
+        var previous = failures == 0 ? _typedPassword : null;
+        var typed = _run.Context.ReadSecret($"{(failures > 0 ? "Wrong password. " : "")}sudo password for {machine.Name}"
             + (previous is null ? ": " : " (Enter repeats the previous one): "));
         return _typedPassword = (typed is "" ? previous : typed) ?? throw new CliException(
             ExitCode.Failed, "sudo needs a password", null, $"Enter it at a terminal, or use {PasswordFlag}.");

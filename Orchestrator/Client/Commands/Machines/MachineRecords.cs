@@ -14,7 +14,7 @@ internal sealed class MachineRecords(CliContext context)
         ContextStore.ConfigPath(context, "machines") is { } path ? context.OpenFolder(path) : null;
 
     public SshAddress? Find(string nodeId) => Access(nodeId, folder =>
-        folder.Read(nodeId) is { } bytes ? SshAddress.ParseDestination(SavedText.Decode(bytes).Trim()) : null);
+        folder.Read(nodeId) is { } bytes ? SshAddress.ParseDestination(TextFile.Decode(bytes).Trim()) : null);
 
     public void Save(string nodeId, SshAddress address) => Access(nodeId, folder =>
     {

@@ -30,8 +30,8 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     /// <summary>Includes the time in which the user answers the prompts of ssh.</summary>
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(4);
-    private static readonly TimeSpan TransferLimit = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromMinutes(30);
 
     private readonly SemaphoreSlim _mutex = new(1);
     private readonly StringBuilder _output = new();
@@ -49,9 +49,9 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     /// <param name="password">takes the number of refused attempts; called only when sudo prompts</param>
     public async Task LoginAsync(Func<int, string> password, CancellationToken ct)
     {
-        var reply = await ExchangeAsync("become root", Login, CommandLimit, ct);
-        for (var refused = 0; reply == "password" && refused < MaxPasswordAttempts; refused++)
-            reply = await ExchangeAsync("become root", $"{password(refused)}\n", CommandLimit, ct);
+        var reply = await ExchangeAsync("become root", Login, CommandTimeout, ct);
+        for (var failures = 0; reply == "password" && failures < MaxPasswordAttempts; failures++)
+            reply = await ExchangeAsync("become root", $"{password(failures)}\n", CommandTimeout, ct);
         if (reply != "root")
             throw new CliException(
                 ExitCode.Failed, reply == "password" ? "sudo refused the password" : "the account is not root, and "
@@ -61,15 +61,15 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     /// <summary>Runs text in the session's shell and not in a subshell, so that its definitions persist.</summary>
     /// <returns>whether its last command succeeded</returns>
     public Task<bool> DefineAsync(string text, CancellationToken ct) => WithLockAsync(
-        async () => await ExchangeAsync("prepare the shell", $"{{ {text}\n}} </dev/null; {Finish}", CommandLimit, ct)
+        async () => await ExchangeAsync("prepare the shell", $"{{ {text}\n}} </dev/null; {Finish}", CommandTimeout, ct)
             == "0", ct);
 
     /// <param name="action">printed after "cannot" in errors</param>
     /// <param name="words">a function of the host script and its arguments</param>
     /// <returns>standard output and standard error</returns>
-    public Task<string> RunAsync(string action, string[] words, CancellationToken ct, TimeSpan? limit = null) =>
+    public Task<string> RunAsync(string action, string[] words, CancellationToken ct, TimeSpan? timeout = null) =>
         WithLockAsync(async () => Result(action, await ExchangeAsync(
-            action, $"(set -e; {Quote(words)}) </dev/null; {Finish}", limit ?? CommandLimit, ct)), ct);
+            action, $"(set -e; {Quote(words)}) </dev/null; {Finish}", timeout ?? CommandTimeout, ct)), ct);
 
     /// <summary>A failure ends the shell, which would otherwise run the rest of the data as commands.</summary>
     public Task SendAsync(string action, string[] words, ReadOnlyMemory<byte> input, CancellationToken ct) =>
@@ -77,8 +77,8 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
         {
             await ExchangeAsync(
                 action, $"echo '{Marker}ready'; (set -e; {Quote(words)}); [ $? = 0 ] || exit 1; {Finish}",
-                CommandLimit, ct);
-            return Result(action, await ExchangeAsync(action, input, TransferLimit, ct));
+                CommandTimeout, ct);
+            return Result(action, await ExchangeAsync(action, input, TransferTimeout, ct));
         }, ct);
 
     public static string Quote(params string[] words) =>
@@ -114,16 +114,16 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
         }
     }
 
-    private Task<string> ExchangeAsync(string action, string text, TimeSpan limit, CancellationToken ct) =>
-        ExchangeAsync(action, Encoding.UTF8.GetBytes(text), limit, ct);
+    private Task<string> ExchangeAsync(string action, string text, TimeSpan timeout, CancellationToken ct) =>
+        ExchangeAsync(action, Encoding.UTF8.GetBytes(text), timeout, ct);
 
     /// <returns>the rest of the next marker line</returns>
     private async Task<string> ExchangeAsync(
-        string action, ReadOnlyMemory<byte> input, TimeSpan limit, CancellationToken ct)
+        string action, ReadOnlyMemory<byte> input, TimeSpan timeout, CancellationToken ct)
     {
         if (_isBroken)
             throw new CliException(ExitCode.Unreachable, $"cannot {action}: the ssh connection was lost");
-        using var deadline = new Deadline(limit, clock, ct);
+        using var deadline = new Deadline(timeout, clock, ct);
         _isBroken = true; // until the marker has arrived
         _output.Clear();
         try
@@ -141,7 +141,7 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
         {
             throw new CliException(
                 ExitCode.NotConverged,
-                string.Create(CultureInfo.InvariantCulture, $"cannot {action} within {limit.TotalMinutes:0} minutes"),
+                string.Create(CultureInfo.InvariantCulture, $"cannot {action} within {timeout.TotalMinutes:0} minutes"),
                 Excerpt($"{_output}{_line}"));
         }
     }

@@ -7,12 +7,12 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>Checks all hosts and copies the binary to them, and only then restarts one at a time.</summary>
-internal sealed class MachineUpgrade(Invocation run, MachineGroup group, MachineRecords records, TimeSpan limit)
+internal sealed class MachineUpgrade(Invocation run, MachineGroup group, MachineRecords records, TimeSpan timeout)
 {
     private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
 
     /// <summary>How long a restarted node must stay healthy.</summary>
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// A stopped daemon's node is still reported as ready for 15 s. If the version is unchanged, only a longer wait
@@ -20,7 +20,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
     /// </summary>
     private static readonly TimeSpan SettleSameVersion = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan DefaultLimit = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<Machine, UpgradePlan> _plans = [];
     private readonly ConcurrentDictionary<Machine, string> _versions = [];
@@ -46,9 +46,9 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var limit = run.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
+        var timeout = run.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
             ? time
-            : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m")) ?? DefaultLimit;
+            : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m")) ?? DefaultTimeout;
         var source = new BinarySource(run);
         var records = new MachineRecords(run.Context);
         var selected = await MachineCommands.SelectedClusterAsync(run, ct);
@@ -56,7 +56,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         using var group = new MachineGroup(run, run.Arguments.Count > 0
             ? run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records))
             : AllHosts(nodes, records));
-        await new MachineUpgrade(run, group, records, limit).UpgradeAsync(selected, source, ct);
+        await new MachineUpgrade(run, group, records, timeout).UpgradeAsync(selected, source, ct);
         return ExitCode.Ok;
     }
 
@@ -165,9 +165,9 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         var (plan, clock) = (_plans[machine], run.Context.Clock);
         var version = _versions.GetValueOrDefault(machine);
         var isSameVersion = version is null || version == before.ServerVersion;
-        var settle = plan is { Node: not null, IsManager: false } && isSameVersion ? SettleSameVersion : Settle;
+        var settle = plan is { Node: not null, IsManager: false } && isSameVersion ? SettleSameVersion : SettleTime;
         var (healthyRun, since) = ("", 0L);
-        await machine.WaitAsync("come back healthy", limit + settle, async () =>
+        await machine.WaitAsync("come back healthy", timeout + settle, async () =>
         {
             var lastRun = healthyRun;
             healthyRun = ""; // any problem resets the timer

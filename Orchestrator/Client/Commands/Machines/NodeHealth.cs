@@ -10,19 +10,19 @@ internal static class NodeHealth
         (await cluster.ListNodesAsync(null, ct)).FirstOrDefault(node => node.Id == id);
 
     /// <param name="node">the managers' view</param>
-    /// <param name="own">the view of the node's daemon</param>
+    /// <param name="local">the view of the node's daemon</param>
     /// <returns>null if the node is ready and, if it is a manager, a Raft voter</returns>
-    public static string? ProblemOf(NodeDto? node, SwarmInfoDto own) => node switch
+    public static string? ProblemOf(NodeDto? node, SwarmInfoDto local) => node switch
     {
-        _ when own.LocalNodeState != "active" => $"the daemon's state is {own.LocalNodeState}",
-        _ when own.Error.Length > 0 => own.Error,
+        _ when local.LocalNodeState != "active" => $"the daemon's state is {local.LocalNodeState}",
+        _ when local.Error.Length > 0 => local.Error,
         null => "the managers do not list the node",
         { Status.State: not "ready" } => $"the node's state is {node.Status.State}"
             + (node.Status.Message is { Length: > 0 } message ? $": {message}" : ""),
         { Spec.Role: not "manager" } => null,
         { ManagerStatus: not { Reachability: "reachable" } } =>
             node.ManagerStatus?.Problem ?? "the other managers do not reach the node",
-        _ when own.Quorum is not { Learners: 0 } => "a manager is still catching up",
+        _ when local.Quorum is not { Learners: 0 } => "a manager is still catching up",
         _ => null,
     };
 }

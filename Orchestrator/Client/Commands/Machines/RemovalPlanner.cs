@@ -38,7 +38,7 @@ internal static class RemovalPlanner
                 ExitCode.Conflict, "the host's daemon is stopped or locked", null, "Start or unlock it first.");
         if (info is { Swarm.LocalNodeState: not "inactive" }
             && MachineFacts.VersionIn(info.ServerVersion) is { } version && version < OldestVersion)
-            throw Refusal($"the host runs version {version}, which this command cannot remove",
+            throw Conflict($"the host runs version {version}, which this command cannot remove",
                 "Run \"swarmnet machine upgrade\" first, or \"swarmnet leave\" on the host.");
         if (info is { Swarm.LocalNodeState: not "inactive" })
             return nodes.FirstOrDefault(node => node.Id == info.Swarm.NodeId) ?? throw new CliException(
@@ -56,7 +56,7 @@ internal static class RemovalPlanner
     public static void RequireNamed(NodeDto? found, IEnumerable<NodeDto> named)
     {
         if (named.FirstOrDefault(node => node.Id != found?.Id) is { } other)
-            throw Refusal(
+            throw Conflict(
                 $"the host is {(found is null ? "not" : $"the node {NameSearch.NameOf(found)} and not")} the node "
                 + NameSearch.NameOf(other),
                 "Name that node's host as USER@HOST. If it is gone for good: swarmnet node rm --force " + other.Id);
@@ -72,29 +72,29 @@ internal static class RemovalPlanner
         var plan = new RemovalPlan(node, isMember, DeletesCluster: nodes.Count == 1);
         List<string> warnings = [];
         if (plan.DeletesCluster && !force)
-            throw Refusal($"{name} is the only node, so its removal deletes the cluster",
+            throw Conflict($"{name} is the only node, so its removal deletes the cluster",
                 "Save the state with \"swarmnet backup\" if you need it, and add --force.");
         var managers = nodes.Where(other => other.Id != node.Id && other.Spec.Role == "manager").ToList();
         var reachable = managers.Count(other => other.ManagerStatus?.Reachability == "reachable");
         if (plan.Demotes && managers.Count == 0)
-            throw Refusal($"{name} is the last manager", "Promote another node, or remove the workers first.");
+            throw Conflict($"{name} is the last manager", "Promote another node, or remove the workers first.");
         if (plan.Demotes && reachable <= managers.Count / 2)
-            throw Refusal($"without {name}, only {reachable} of {managers.Count} managers are reachable: no quorum",
+            throw Conflict($"without {name}, only {reachable} of {managers.Count} managers are reachable: no quorum",
                 "Bring the unreachable managers back, or remove them first: swarmnet node rm --force NODE");
         if (plan.Demotes && reachable == (managers.Count / 2) + 1)
             warnings.Add("afterwards, the failure of one more manager loses the quorum");
         var volumeNames = string.Join(", ", volumes);
         if (volumeNames.Length > 0 && !force)
-            throw Refusal($"{name} holds the data of these volumes: {volumeNames}",
+            throw Conflict($"{name} holds the data of these volumes: {volumeNames}",
                 $"Move them first: swarmnet node drain --move-volumes {name}\n"
                 + "With --force, the data stays on the host, where the cluster cannot use it.");
         if (volumeNames.Length > 0)
             warnings.Add($"these volumes stay on the host, where the cluster cannot use them: {volumeNames}");
         if (plan.Drains && !force && !nodes.Any(other =>
             other.Id != node.Id && other is { Status.State: "ready", Spec.Availability: "active" }))
-            throw Refusal($"no other node can take the tasks of {name}", "Activate another node, or add --force.");
+            throw Conflict($"no other node can take the tasks of {name}", "Activate another node, or add --force.");
         return plan with { Warnings = warnings };
     }
 
-    private static CliException Refusal(string message, string fix) => new(ExitCode.Conflict, message, null, fix);
+    private static CliException Conflict(string message, string fix) => new(ExitCode.Conflict, message, null, fix);
 }

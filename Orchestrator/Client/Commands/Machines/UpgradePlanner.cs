@@ -48,11 +48,11 @@ internal static class UpgradePlanner
             { LocalNodeState: "locked" } => "The manager is locked. Run \"swarmnet unlock\" on it.",
             _ when nodes is null => "A manager must confirm the node's health. Name one too, or select a context.",
             _ when node is null => "The host is a node of another cluster. Upgrade each cluster separately.",
-            var own => NodeHealth.ProblemOf(node, own) is { } reason ? $"The node is not healthy: {reason}" : null,
+            var local => NodeHealth.ProblemOf(node, local) is { } reason ? $"The node is not healthy: {reason}" : null,
         };
         if (problem is not null)
             problems.Add(problem);
-        Installation.Require(problems);
+        Installation.ThrowIfAny(problems);
         return new UpgradePlan(installation!, node);
     }
 
@@ -79,18 +79,18 @@ internal static class UpgradePlanner
     /// <param name="version">the version of the new binary</param>
     /// <returns>null if the node has recovered</returns>
     public static string? ProblemAfterRestart(
-        UpgradePlan plan, SwarmInfoDto before, string version, SwarmInfoDto own, NodeDto? node)
+        UpgradePlan plan, SwarmInfoDto before, string version, SwarmInfoDto local, NodeDto? node)
     {
         if (plan.Node is null)
             return null;
-        if (NodeHealth.ProblemOf(node, own) is { } problem)
+        if (NodeHealth.ProblemOf(node, local) is { } problem)
             return problem;
         if (MachineCommands.Label(node!, LabelNames.Version) != version)
             return "the node has not reported its new version to the managers";
         if (MachineCommands.Label(node!, LabelNames.NetworkError) is { } error
             && MachineCommands.Label(plan.Node, LabelNames.NetworkError) is null)
             return $"the node cannot provide networks: {error}";
-        return own.Quorum is { } quorum && quorum.Reachable < before.Quorum?.Reachable ? QuorumLine.Of(quorum) : null;
+        return local.Quorum is { } quorum && quorum.Reachable < before.Quorum?.Reachable ? QuorumLine.Of(quorum) : null;
     }
 
     public static string DowngradeHint(UpgradePlan plan, string binaryPath) =>

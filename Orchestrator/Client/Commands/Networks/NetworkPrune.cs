@@ -19,7 +19,7 @@ internal static class NetworkPrune
     {
         var filters = FilterSyntax.ToJson(run.Filters("label", "label!", "until"));
         if (!run.IsOn("--force"))
-            await Confirmation.AskAsync(
+            await Confirmation.PromptAsync(
                 run, "This removes all networks that are not used by a service or container. Continue?", ct);
         var removed = await run.Api.PruneNetworksAsync(filters, ct);
         if (removed.NetworksDeleted is not { Count: > 0 } names)

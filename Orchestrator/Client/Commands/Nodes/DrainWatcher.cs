@@ -10,20 +10,20 @@ internal static class DrainWatcher
 {
     private const int MaxListed = 5;
 
-    private static readonly string[] Ended = ["complete", "shutdown", "failed", "rejected", "orphaned"];
+    private static readonly string[] TerminalStates = ["complete", "shutdown", "failed", "rejected", "orphaned"];
 
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Longer than the default deadline, which spares only tasks with a volume and a disruption budget.
     /// </summary>
-    private static readonly TimeSpan BlockedLimit = TimeSpan.FromSeconds(70);
+    private static readonly TimeSpan BlockedTimeout = TimeSpan.FromSeconds(70);
 
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
     {
         var reported = "";
         IReadOnlyList<NamespaceView>? views = null;
         var (count, progressAt) = (int.MaxValue, TimeSpan.Zero);
-        var poller = new Poller(run.Context.Clock, Period, run.Error.WriteLine);
+        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {
             views ??= await NamespaceView.AllAsync(run, ct);
@@ -41,7 +41,7 @@ internal static class DrainWatcher
                 progressAt = poller.ObservedTime;
             count = tasks.Count;
             var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
-            if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedLimit)
+            if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedTimeout)
                 throw new CliException(
                     ExitCode.Failed, $"the drain is not complete: {blocked}", null,
                     "The drain continues when the budget allows it.\n"
@@ -72,7 +72,7 @@ internal static class DrainWatcher
 
     /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
     internal static bool Remains(TaskDto task, NodeDto node) =>
-        !Ended.Contains(task.Status.State) && !(node.Status.State == "down" && Ended.Contains(task.DesiredState ?? ""));
+        !TerminalStates.Contains(task.Status.State) && !(node.Status.State == "down" && TerminalStates.Contains(task.DesiredState ?? ""));
 
     /// <summary>Lists the number of remaining tasks and, per service, why one of them still runs.</summary>
     private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> tasks, CancellationToken ct)
@@ -82,7 +82,7 @@ internal static class DrainWatcher
             .DistinctBy(task => task.Row.Task.ServiceId).Take(MaxListed))
         {
             // A stopping task may be the last of a removed service, which could then no longer be looked up.
-            var all = Ended.Contains(row.Task.DesiredState ?? "")
+            var all = TerminalStates.Contains(row.Task.DesiredState ?? "")
                 ? []
                 : await TaskListing.RowsAsync(view.Run, [new("service", row.Task.ServiceId!)], named: true, ct);
             lines.Add(view.Run.Hints.Apply($"  {view.Qualify(row.Name)} {WaitReason(row, all)}"));
@@ -92,7 +92,7 @@ internal static class DrainWatcher
 
     private static string WaitReason(TaskRow task, IEnumerable<TaskRow> ofService)
     {
-        if (Ended.Contains(task.Task.DesiredState ?? ""))
+        if (TerminalStates.Contains(task.Task.DesiredState ?? ""))
             return "is stopping";
         if (task.Task.Status.StopBlockedBy is { } reason)
             return $"keeps running: {reason}";
@@ -101,7 +101,7 @@ internal static class DrainWatcher
         if (task.Task.Slot is not > 0)
             return "keeps running until the node's other tasks have stopped";
         var successor = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
-            && !Ended.Contains(row.Task.DesiredState ?? ""));
+            && !TerminalStates.Contains(row.Task.DesiredState ?? ""));
         return successor?.Task.Status switch
         {
             null => "is queued: the service's --update-parallelism and --max-unavailable limit how many tasks move "

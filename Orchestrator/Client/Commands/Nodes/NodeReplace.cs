@@ -17,8 +17,8 @@ internal sealed class NodeReplace(Invocation run)
     /// <summary>The plan lists the snapshots of every volume.</summary>
     private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(15);
 
-    private readonly List<Lost> _volumes = [];
-    private readonly List<Lost> _failed = [];
+    private readonly List<LostVolume> _volumes = [];
+    private readonly List<LostVolume> _failed = [];
     private readonly List<(NamespaceView View, string Text)> _warnings = [];
 
     public static CliCommand Build() => new(
@@ -38,7 +38,7 @@ internal sealed class NodeReplace(Invocation run)
         run.Error.Write(await run.Api.PathWarningsAsync(node.NodeId, ct));
         var restores = _volumes.FindAll(lost => lost.Volume is { Reason: null, Included: false });
         if (!run.IsOn("--force") && (!node.Removed || restores.Count > 0))
-            await Confirmation.AskAsync(run, QuestionFor(node, restores.Count > 0), ct);
+            await Confirmation.PromptAsync(run, QuestionFor(node, restores.Count > 0), ct);
         if (!node.Removed)
             await run.Api.RemoveDeadNodeAsync(node.NodeId, ct);
         run.Error.WriteLine($"Node {node.Hostname} is removed from the cluster."
@@ -68,7 +68,7 @@ internal sealed class NodeReplace(Invocation run)
             plan = await OptionalCall.TryAsync(() => api.PlanReplacementAsync(node, ct), LegacyErrors.IsUnknownRoute)
                 ?? throw new CliException(
                     ExitCode.Failed, "node replace requires version 0.4", null, "Upgrade the managers.");
-            _volumes.AddRange(plan.Volumes.Select(volume => new Lost(view, volume)));
+            _volumes.AddRange(plan.Volumes.Select(volume => new LostVolume(view, volume)));
             _warnings.AddRange(plan.Warnings.Select(warning => (view, warning)));
         }
         return plan!;
@@ -83,7 +83,7 @@ internal sealed class NodeReplace(Invocation run)
             var name = view.Qualify(volume.Name);
             table.Add(
                 name,
-                volume.Snapshot is null ? "-" : BackupReport.Short(volume.Snapshot),
+                volume.Snapshot is null ? "-" : BackupReport.ShortId(volume.Snapshot),
                 volume.SnapshotTime is { } time ? Ages.Ago(time, run.Now) : "-",
                 volume.Reason is null ? $"restore on {volume.Target}" : "leave alone");
             if (volume.Reason is not null)
@@ -96,9 +96,9 @@ internal sealed class NodeReplace(Invocation run)
             (view.IsCurrent ? run : view.Run).Error.WriteLine($"Warning: {text}");
     }
 
-    private async Task RestoreAsync(NodeReplacementDto node, IEnumerable<Lost> batch, CancellationToken ct)
+    private async Task RestoreAsync(NodeReplacementDto node, IEnumerable<LostVolume> batch, CancellationToken ct)
     {
-        List<(Lost, BackupResponseDto)> started = [];
+        List<(LostVolume, BackupResponseDto)> started = [];
         foreach (var lost in batch)
             try
             {
@@ -112,12 +112,12 @@ internal sealed class NodeReplace(Invocation run)
         foreach (var (lost, response) in started)
         {
             using var quiet = lost.View.Run.WritingTo(TextWriter.Null);
-            if (await RunProgress.WaitAsync(quiet, lost.Volume.Name, response, ct) != ExitCode.Ok)
+            if (await BackupProgress.WaitAsync(quiet, lost.Volume.Name, response, ct) != ExitCode.Ok)
                 _failed.Add(lost);
         }
     }
 
-    private sealed record Lost(NamespaceView View, LostVolumeDto Volume)
+    private sealed record LostVolume(NamespaceView View, LostVolumeDto Volume)
     {
         public string Name => View.Qualify(Volume.Name);
     }

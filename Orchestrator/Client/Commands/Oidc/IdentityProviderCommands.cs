@@ -162,8 +162,8 @@ internal static class IdentityProviderCommands
                 new("Issuer", "ISSUER", provider => provider.Issuer ?? ""),
                 new("Audience", "AUDIENCE", provider => provider.ClientId ?? provider.Audience ?? ""),
                 new("Login", "LOGIN", provider => provider.ClientId is null ? "no" : "yes"),
-                new("Groups", "GROUPS", provider => Invariantly.Text((ulong)(provider.Groups?.Count ?? 0))),
-                new("Rules", "RULES", provider => Invariantly.Text((ulong)(provider.Rules?.Count ?? 0))),
+                new("Groups", "GROUPS", provider => Numbers.Text((ulong)(provider.Groups?.Count ?? 0))),
+                new("Rules", "RULES", provider => Numbers.Text((ulong)(provider.Rules?.Count ?? 0))),
             ], ["Name", "Issuer", "Audience", "Login", "Groups", "Rules"])
             .Write(run, await run.Api.ListIdentityProvidersAsync(ct), provider => provider.Name);
         return ExitCode.Ok;

@@ -9,7 +9,7 @@ internal static class PluginUpdateCommands
     private const string Usage = "PLUGIN [KEY=VALUE...]";
     private const int MaxFileBytes = 128 * 1024;
 
-    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(25);
     private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Limits the polling rate, because each poll queries every node.</summary>
@@ -77,7 +77,7 @@ internal static class PluginUpdateCommands
             var failed = plugin.Nodes.FirstOrDefault(node => node.Needed
                 && (node.State == "failed" || node is { State: "starting", Error.Length: > 0 }));
             var starting = plugin.Nodes.FirstOrDefault(node => node is { Needed: true, State: "starting" });
-            if (failed is not null || (starting is not null && poller.ObservedTime > StartLimit))
+            if (failed is not null || (starting is not null && poller.ObservedTime > StartTimeout))
                 throw new CliException(
                     ExitCode.Failed,
                     $"plugin {name} is not running on {(failed ?? starting!).Hostname}: "
@@ -129,7 +129,7 @@ internal static class PluginUpdateCommands
             var bytes = new byte[MaxFileBytes + 1];
             var length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, ct);
             return length <= MaxFileBytes
-                ? SavedText.Decode(bytes.AsSpan(0, length)).TrimEnd('\r', '\n')
+                ? TextFile.Decode(bytes.AsSpan(0, length)).TrimEnd('\r', '\n')
                 : throw new IOException("the file is too large for a setting");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException

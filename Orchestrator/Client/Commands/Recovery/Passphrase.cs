@@ -19,7 +19,7 @@ internal static class Passphrase
     /// <exception cref="CliException">the passphrase is missing or too short</exception>
     public static string ForNew(Invocation run)
     {
-        var passphrase = Given(run) ?? PromptTwice(run);
+        var passphrase = FromFileOrVariable(run) ?? PromptTwice(run);
         if (passphrase.Length < MinLength)
             throw CliException.Usage(
                 $"the passphrase is shorter than {MinLength} characters", null,
@@ -29,17 +29,17 @@ internal static class Passphrase
 
     /// <exception cref="CliException">the passphrase is missing</exception>
     public static string Existing(Invocation run) =>
-        Given(run) ?? run.Context.AskSecret("Passphrase of the backup: ") ?? throw MissingError();
+        FromFileOrVariable(run) ?? run.Context.ReadSecret("Passphrase of the backup: ") ?? throw MissingError();
 
     private static string PromptTwice(Invocation run)
     {
-        var first = run.Context.AskSecret("Passphrase for the backup: ") ?? throw MissingError();
-        return run.Context.AskSecret("Repeat the passphrase: ") == first
+        var first = run.Context.ReadSecret("Passphrase for the backup: ") ?? throw MissingError();
+        return run.Context.ReadSecret("Repeat the passphrase: ") == first
             ? first
             : throw CliException.Usage("the passphrases do not match", null, "Nothing was written: try again.");
     }
 
-    private static string? Given(Invocation run)
+    private static string? FromFileOrVariable(Invocation run)
     {
         if (run.Text(FileFlag) is { } path)
             return FromFile(run, path);

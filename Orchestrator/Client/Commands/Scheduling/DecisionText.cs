@@ -12,16 +12,16 @@ internal static class DecisionText
     public static void Write(TextWriter output, PlacementDecisionDto next)
     {
         if (next.Fitting > 0)
-            WriteFitting(output, next);
-        foreach (var refusals in next.Refusals)
-            WriteRefusals(output, refusals);
+            WriteEligible(output, next);
+        foreach (var rejected in next.Refusals)
+            WriteRejected(output, rejected);
     }
 
     /// <summary><c>1 task</c>, <c>2 tasks</c></summary>
     public static string Count(int number, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{number} {noun}{(number == 1 ? "" : "s")}");
 
-    public static string Sentence(PlacementDecisionDto next) => next switch
+    public static string Summary(PlacementDecisionDto next) => next switch
     {
         { Nodes: 0 } => "the cluster has no nodes",
         { Fitting: 0, Nodes: 1 } => "the only node does not fit",
@@ -32,7 +32,7 @@ internal static class DecisionText
 
     public static string Percent(double percent) => percent.ToString("0.#", CultureInfo.InvariantCulture) + " %";
 
-    private static void WriteFitting(TextWriter output, PlacementDecisionDto next)
+    private static void WriteEligible(TextWriter output, PlacementDecisionDto next)
     {
         output.WriteLine();
         output.WriteLine($"{next.Fitting} of {Count(next.Nodes, "node")} fit, best first; strategy {next.Strategy}, "
@@ -83,16 +83,16 @@ internal static class DecisionText
     private static Func<NodeScoreDto, string> OfLoad(Func<LoadScoreDto, string> value) =>
         score => score.Load is { } load ? value(load) : "";
 
-    private static void WriteRefusals(TextWriter output, FilterRefusalsDto refusals)
+    private static void WriteRejected(TextWriter output, FilterRefusalsDto rejected)
     {
         output.WriteLine();
-        output.WriteLine($"{refusals.Summary}; retried when {refusals.Wakes}");
+        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}");
         var table = new TextTable();
         table.Add("NODE", "WHY", "WHAT WOULD HELP");
-        foreach (var node in refusals.Shown.Take(MaxShown))
+        foreach (var node in rejected.Shown.Take(MaxShown))
             table.Add(node.Name, node.Detail ?? "", node.Remedy ?? "");
         table.WriteTo(output);
-        WriteMore(output, refusals.Nodes - Math.Min(MaxShown, refusals.Shown.Count));
+        WriteMore(output, rejected.Nodes - Math.Min(MaxShown, rejected.Shown.Count));
     }
 
     public static void WriteMore(TextWriter output, int more)

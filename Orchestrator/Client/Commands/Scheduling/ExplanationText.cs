@@ -16,11 +16,11 @@ internal static class ExplanationText
     {
         var unlisted = causes.ToDictionary(cause => cause.Failure.TaskId, StringComparer.Ordinal);
         foreach (var task in service.Failing ?? [])
-            WriteFailing(run, task, service.Name, unlisted.Remove(task.TaskId ?? "", out var own) ? own.Output : new());
+            WriteFailing(run, task, service.Name, unlisted.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
         if (service.FailingTasks > service.Failing?.Count)
             run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
         foreach (var task in service.Unready ?? [])
-            run.Out.WriteLine($"{task.Name} gets no new connections: {InertText.Of(task.Err)}");
+            run.Out.WriteLine($"{task.Name} gets no new connections: {SanitizedText.Of(task.Err)}");
         if (service.UnreadyTasks > service.Unready?.Count)
             run.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
         foreach (var cause in unlisted.Values)
@@ -29,14 +29,14 @@ internal static class ExplanationText
             ? "no pending tasks; an additional task"
             : $"{DecisionText.Count(service.Waiting, "task")} pending "
                 + $"for {Age(run, service.WaitingSince)}; next task";
-        run.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Sentence(service.Next)}");
+        run.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Summary(service.Next)}");
         if (service.Err is { } reason && reason != service.Next.Reason)
             run.Out.WriteLine($"Last scheduling attempt: {reason}");
         // The placement of an additional task would distract from the failure.
         if (service.Waiting > 0 || service.FailingTasks == 0)
             DecisionText.Write(run.Out, service.Next);
         if (service.Closed is { Count: > 0 } closed)
-            WriteClosed(run.Out, closed);
+            WriteClosedPorts(run.Out, closed);
         if (service.Domains is { } domains)
             WriteDomains(run, domains);
         if (service.Autoscaling is { } scaling)
@@ -51,18 +51,18 @@ internal static class ExplanationText
         run.Out.WriteLine($"Task {task.Name} ({task.TaskId}): {task.State}{where}, {since}; desired state: "
             + $"{task.DesiredState}");
         if (task.Err is { } error)
-            run.Out.WriteLine(InertText.Of(error));
+            run.Out.WriteLine(SanitizedText.Of(error));
         if (task.Failing is { } failing)
             WriteFailing(run, failing, task.Name[..task.Name.LastIndexOf('.')], output);
         else
             FailureReport.WriteOutput(run.Out, output);
-        if (task.Node is { } own && task.Failing is not { Again: null })
-            run.Out.WriteLine(own.Fits
-                ? $"{own.Name} is still suitable for the task"
-                : $"{own.Name} is no longer suitable for the task: {own.Detail}; {own.Remedy}");
+        if (task.Node is { } found && task.Failing is not { Again: null })
+            run.Out.WriteLine(found.Fits
+                ? $"{found.Name} is still suitable for the task"
+                : $"{found.Name} is no longer suitable for the task: {found.Detail}; {found.Remedy}");
         if (task.Next is { } next)
         {
-            run.Out.WriteLine($"Now: {DecisionText.Sentence(next)}");
+            run.Out.WriteLine($"Now: {DecisionText.Summary(next)}");
             DecisionText.Write(run.Out, next);
         }
     }
@@ -71,7 +71,7 @@ internal static class ExplanationText
     {
         run.Out.WriteLine($"Node {node.Name} ({node.NodeId}): {node.State}, {node.Availability}");
         run.Out.WriteLine($"Tasks: {node.Tasks}");
-        run.Out.WriteLine($"Reserved: {string.Join(", ", Shares(node))}");
+        run.Out.WriteLine($"Reserved: {string.Join(", ", Reservations(node))}");
         if (node.Networks is { } networks)
             WriteNetworks(run.Out, networks);
         WriteProblems(run, node.Problems);
@@ -96,20 +96,20 @@ internal static class ExplanationText
     {
         var times = task.Times == 1 ? "failed" : $"failed {task.Times} times in a row, last";
         var last = task.Since is { } since ? $" {Ages.Ago(since, run.Now)} on {task.Node}: {task.Err}" : "";
-        run.Out.WriteLine($"{task.Name} {times}{InertText.Of(last)}");
+        run.Out.WriteLine($"{task.Name} {times}{SanitizedText.Of(last)}");
         FailureReport.WriteOutput(run.Out, output);
         run.Out.WriteLine(task.Again switch
         {
             null => "  The restart policy allows no further restart. To start the task again: "
                 + $"swarmnet service update --force {service}",
-            { } again when again > run.Now => $"  Next attempt in {Ages.Describe(again - run.Now).ToLowerInvariant()}",
+            { } retryAt when retryAt > run.Now => $"  Next attempt in {Ages.Describe(retryAt - run.Now).ToLowerInvariant()}",
             _ => $"  The replacement task is {task.State}",
         });
         if (task.TaskId is { } id)
             run.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
     }
 
-    private static void WriteClosed(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)
+    private static void WriteClosedPorts(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)
     {
         output.WriteLine();
         output.WriteLine("the service's published ports are unreachable on some nodes");
@@ -149,13 +149,13 @@ internal static class ExplanationText
 
     private static void WriteNetworks(TextWriter output, NodeNetworksDto networks)
     {
-        var carried = networks.Encrypts ? "available, with encryption" : "available, without encryption support";
-        output.WriteLine($"Networks: {networks.Err ?? carried}");
+        var state = networks.Encrypts ? "available, with encryption" : "available, without encryption support";
+        output.WriteLine($"Networks: {networks.Err ?? state}");
         if (networks.ClosedPorts is { } ports)
             output.WriteLine($"Published ports that are not forwarded to any task: {string.Join(", ", ports)}");
     }
 
-    private static IEnumerable<string> Shares(NodeExplanationDto node)
+    private static IEnumerable<string> Reservations(NodeExplanationDto node)
     {
         var (reserved, capacity) = (node.Reserved, node.Capacity);
         yield return $"CPU {Amounts.OfCpus(reserved.NanoCpus)} of {Amounts.OfCpus(capacity.NanoCpus)}";
@@ -169,5 +169,5 @@ internal static class ExplanationText
         .Sum(resource => resource.DiscreteResourceSpec?.Value ?? 1);
 
     private static string Age(Invocation run, DateTimeOffset? since) =>
-        since is { } moment ? Ages.Describe(run.Now - moment).ToLowerInvariant() : "";
+        since is { } time ? Ages.Describe(run.Now - time).ToLowerInvariant() : "";
 }

@@ -34,22 +34,22 @@ internal static class RebalanceCommand
         DryRun = run.IsOn("--dry-run") ? true : null,
     };
 
-    private static void Write(Invocation run, RebalanceDto answer)
+    private static void Write(Invocation run, RebalanceDto result)
     {
         var table = new TextTable();
         table.Add("SERVICE", "TASK", "FROM", "TO", "WHY");
-        foreach (var move in answer.Moves)
+        foreach (var move in result.Moves)
             table.Add(move.Service, $"{move.Service}.{move.Slot}", move.From, move.To, move.Why);
-        if (answer.Moves.Count > 0)
+        if (result.Moves.Count > 0)
             table.WriteTo(run.Out);
-        foreach (var skipped in answer.LeftAlone)
+        foreach (var skipped in result.LeftAlone)
             run.Error.WriteLine($"{skipped.Service} is skipped: {skipped.Why}");
-        if (answer.HotNodes is { Count: > 0 } hot)
+        if (result.HotNodes is { Count: > 0 } hot)
             run.Error.WriteLine("Still hot: "
                 + string.Join(", ", hot.Select(node => $"{node.Name} ({DecisionText.Percent(node.LoadPercent)})")));
-        if (answer.UnderWay > 0)
-            run.Error.WriteLine($"Already moving: {Tasks(answer.UnderWay)}, counted against --max-moves.");
-        run.Error.WriteLine(Summary(run, answer.Moves));
+        if (result.UnderWay > 0)
+            run.Error.WriteLine($"Already moving: {Tasks(result.UnderWay)}, counted against --max-moves.");
+        run.Error.WriteLine(Summary(run, result.Moves));
     }
 
     private static string Summary(Invocation run, IReadOnlyList<MoveDto> moves)

@@ -14,7 +14,7 @@ internal static class TaskFileClient
     public static Task<IReadOnlyList<TaskFileDto>> ListFilesAsync(
         this ApiClient api, ArgumentKind kind, string? filters, CancellationToken ct) =>
         api.GetAsync(
-            ApiQuery.With($"/{kind.Word}s", ("filters", filters)), () => WireJson.Default.IReadOnlyListTaskFileDto, ct);
+            ApiQuery.With($"/{kind.Name}s", ("filters", filters)), () => WireJson.Default.IReadOnlyListTaskFileDto, ct);
 
     public static Task<ApiDocument<TaskFileDto>> InspectFileAsync(
         this ApiClient api, ArgumentKind kind, string name, CancellationToken ct) =>
@@ -23,7 +23,7 @@ internal static class TaskFileClient
     public static Task<TaskFileCreateResponseDto> CreateFileAsync(
         this ApiClient api, ArgumentKind kind, TaskFileSpecDto spec, CancellationToken ct) =>
         api.PostAsync(
-            $"/{kind.Word}s/create", ApiBody.Of(spec, WireJson.Default.TaskFileSpecDto),
+            $"/{kind.Name}s/create", ApiBody.Of(spec, WireJson.Default.TaskFileSpecDto),
             WireJson.Default.TaskFileCreateResponseDto, ct);
 
     /// <summary>Changes the labels. Any other change fails with <see cref="ErrorCodes.ImmutableField"/>.</summary>
@@ -56,14 +56,14 @@ internal static class TaskFileClient
     public static Task<TaskFileCreateResponseDto> RollBackFileAsync(
         this ApiClient api, ArgumentKind kind, string name, ulong? version, CancellationToken ct) =>
         api.PostAsync(
-            ApiQuery.With(PathOf(kind, name, "/rollback"), ("to", version is { } to ? Invariantly.Text(to) : null)),
+            ApiQuery.With(PathOf(kind, name, "/rollback"), ("to", version is { } to ? Numbers.Text(to) : null)),
             body: null, WireJson.Default.TaskFileCreateResponseDto, ct);
 
     public static JsonNode? ToJson(IReadOnlyList<FileVersionDto> value) =>
         JsonSerializer.SerializeToNode(value, WireJson.Default.IReadOnlyListFileVersionDto);
 
     private static string PathOf(ArgumentKind kind, string name, string suffix = "") =>
-        ApiQuery.Path($"{kind.Word}s", name, suffix);
+        ApiQuery.Path($"{kind.Name}s", name, suffix);
 
     private static async Task<IEnumerable<string>> NamesAsync(ApiClient api, ArgumentKind kind, CancellationToken ct) =>
         (await api.ListFilesAsync(kind, null, ct)).Select(file => file.Spec.Name ?? file.Id);

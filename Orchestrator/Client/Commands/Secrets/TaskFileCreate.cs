@@ -7,13 +7,13 @@ internal static class TaskFileCreate
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word;
-        return new($"{word} create", $"Create a {word} from a file or stdin.", (run, ct) => RunAsync(run, kind, ct))
+        var noun = kind.Name;
+        return new($"{noun} create", $"Create a {noun} from a file or stdin.", (run, ct) => RunAsync(run, kind, ct))
         {
             Examples =
             [
-                $"swarmnet {word} create my_{word} ./file.txt",
-                $"printf '%s' \"$VALUE\" | swarmnet {word} create --label team=a my_{word} -",
+                $"swarmnet {noun} create my_{noun} ./file.txt",
+                $"printf '%s' \"$VALUE\" | swarmnet {noun} create --label team=a my_{noun} -",
             ],
             Usage = kind == TaskFileClient.Secret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
             MinArguments = kind == TaskFileClient.Secret ? 1 : 2,
@@ -38,21 +38,21 @@ internal static class TaskFileCreate
             Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
         };
         if (plugin is null)
-            request.Data = await ReadAsync(run, kind.Word, run.Arguments[1], ct);
+            request.Data = await ReadAsync(run, kind.Name, run.Arguments[1], ct);
         var response = await run.Api.CreateFileAsync(kind, request, ct);
         run.Out.WriteLine(response.Id);
         return ExitCode.Ok;
     }
 
-    /// <param name="word">secret or config</param>
+    /// <param name="noun">secret or config</param>
     /// <param name="path">a file, or <c>-</c> for stdin</param>
-    public static async Task<byte[]> ReadAsync(Invocation run, string word, string path, CancellationToken ct)
+    public static async Task<byte[]> ReadAsync(Invocation run, string noun, string path, CancellationToken ct)
     {
         var data = await ReadAsync(run, path, ct);
-        var limit = word == TaskFileClient.Secret.Word ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
+        var limit = noun == TaskFileClient.Secret.Name ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         // For very large data, the daemon would close the connection before it could send this error.
         return data.Length < limit ? data : throw new CliException(
-            ExitCode.Failed, $"{word} data must be larger than 0 and less than {limit} bytes",
+            ExitCode.Failed, $"{noun} data must be larger than 0 and less than {limit} bytes",
             $"in {path}: {data.Length} bytes");
     }
 

@@ -6,12 +6,12 @@ internal static class TaskFileHistory
 {
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind) => new(
-        $"{kind.Word} history", $"Show the stored versions of a {kind.Word} and the services that use each.",
+        $"{kind.Name} history", $"Show the stored versions of a {kind.Name} and the services that use each.",
         (run, ct) => ListOutput.TableOrJsonAsync(
             run, () => VersionsAsync(run, kind, run.Arguments[0], ct), TaskFileClient.ToJson, Write))
     {
         Examples =
-            [$"swarmnet {kind.Word} history my_{kind.Word}", $"swarmnet {kind.Word} rollback --to 2 my_{kind.Word}"],
+            [$"swarmnet {kind.Name} history my_{kind.Name}", $"swarmnet {kind.Name} rollback --to 2 my_{kind.Name}"],
         OneName = kind,
         Flags = [Flag.Format("table or json")],
     };
@@ -28,9 +28,9 @@ internal static class TaskFileHistory
         table.Add("VERSION", "MADE", "RUNNING", "SERVICES");
         foreach (var version in versions)
             table.Add(
-                Invariantly.Text(version.Number) + (version.Current ? " *" : ""),
+                Numbers.Text(version.Number) + (version.Current ? " *" : ""),
                 Ages.Ago(version.CreatedAt, run.Now),
-                Invariantly.Text((ulong)version.Running),
+                Numbers.Text((ulong)version.Running),
                 string.Join(", ", version.Services.Select(
                     service => service.Name + (service.Follow == false ? " (stays)" : ""))));
         table.WriteTo(run.Out);

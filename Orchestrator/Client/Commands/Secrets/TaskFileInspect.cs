@@ -7,13 +7,13 @@ internal static class TaskFileInspect
 {
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind) => new(
-        $"{kind.Word} inspect", Summary(kind), (run, ct) => InspectRun.ShowAsync(
+        $"{kind.Name} inspect", Summary(kind), (run, ct) => InspectRun.ShowAsync(
             run,
             name => NameSearch.WithHintAsync(run, kind, name, (id, token) =>
                 run.Api.InspectFileAsync(kind, id, token), ct),
             file => Write(run, file)))
     {
-        Examples = [$"swarmnet {kind.Word} inspect --pretty my_{kind.Word}"],
+        Examples = [$"swarmnet {kind.Name} inspect --pretty my_{kind.Name}"],
         Names = kind,
         Flags = InspectRun.Flags("{{.Spec.Labels}}"),
     };

@@ -13,10 +13,10 @@ internal static class TaskFileListCommand
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var word = kind.Word;
-        return new($"{word} ls", $"List the {word}s.", (run, ct) => RunAsync(run, kind, ct))
+        var noun = kind.Name;
+        return new($"{noun} ls", $"List the {noun}s.", (run, ct) => RunAsync(run, kind, ct))
         {
-            Examples = [$"swarmnet {word} ls", $"swarmnet {word} ls --filter label=team=a --format '{{{{.Name}}}}'"],
+            Examples = [$"swarmnet {noun} ls", $"swarmnet {noun} ls --filter label=team=a --format '{{{{.Name}}}}'"],
             Flags = [Flag.Filter("id, label, name"), Flag.Format(), Flag.Quiet()],
         };
     }

@@ -4,9 +4,9 @@ internal static class TaskFileRemove
 {
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind) => new(
-        $"{kind.Word} rm", $"Remove {kind.Word}s that no service uses.", (run, ct) => RunAsync(run, kind, ct))
+        $"{kind.Name} rm", $"Remove {kind.Name}s that no service uses.", (run, ct) => RunAsync(run, kind, ct))
     {
-        Examples = [$"swarmnet {kind.Word} rm my_{kind.Word}"],
+        Examples = [$"swarmnet {kind.Name} rm my_{kind.Name}"],
         Names = kind,
     };
 

@@ -10,18 +10,18 @@ internal static class TaskFileUpdate
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
-        var (word, isSecret) = (kind.Word, kind == TaskFileClient.Secret);
+        var (noun, isSecret) = (kind.Name, kind == TaskFileClient.Secret);
         Option[] refresh = isSecret
             ? [Flag.Switch(Refresh, "Keep the driver, and replace the tasks so that they get new values")]
             : [];
         return new(
-            $"{word} update", $"Create a new version of a {word} and roll it out to the services that use it.",
+            $"{noun} update", $"Create a new version of a {noun} and roll it out to the services that use it.",
             (run, ct) => UpdateAsync(run, kind, ct))
         {
             Examples =
             [
-                $"swarmnet {word} update my_{word} ./file.txt",
-                $"printf '%s' \"$VALUE\" | swarmnet {word} update my_{word} -",
+                $"swarmnet {noun} update my_{noun} ./file.txt",
+                $"printf '%s' \"$VALUE\" | swarmnet {noun} update my_{noun} -",
             ],
             Usage = isSecret ? "SECRET [FILE|-]" : "CONFIG FILE|-",
             MinArguments = isSecret ? 1 : 2,
@@ -39,16 +39,16 @@ internal static class TaskFileUpdate
     /// <inheritdoc cref="Build"/>
     public static CliCommand BuildRollback(ArgumentKind kind)
     {
-        var word = kind.Word;
+        var noun = kind.Name;
         return new(
-            $"{word} rollback", $"Create a new version of a {word} with the data of an earlier version.",
+            $"{noun} rollback", $"Create a new version of a {noun} with the data of an earlier version.",
             (run, ct) => RollBackAsync(run, kind, ct))
         {
-            Examples = [$"swarmnet {word} rollback my_{word}", $"swarmnet {word} rollback --to 2 my_{word}"],
+            Examples = [$"swarmnet {noun} rollback my_{noun}", $"swarmnet {noun} rollback --to 2 my_{noun}"],
             OneName = kind,
             Flags =
             [
-                Flag.Text("--to", $"Version to restore: see swarmnet {word} history", "version"), DryRunFlag,
+                Flag.Text("--to", $"Version to restore: see swarmnet {noun} history", "version"), DryRunFlag,
             ],
         };
     }
@@ -65,7 +65,7 @@ internal static class TaskFileUpdate
             Templating = run.Text("--template-driver") is { } driver ? new() { Name = driver } : null,
         };
         if (run.Arguments.Count > 1)
-            request.Data = await TaskFileCreate.ReadAsync(run, kind.Word, run.Arguments[1], ct);
+            request.Data = await TaskFileCreate.ReadAsync(run, kind.Name, run.Arguments[1], ct);
         if (refreshes && (await run.Api.InspectFileAsync(kind, run.Arguments[0], ct)).Read().Spec.Driver is null)
             throw new CliException(
                 ExitCode.Failed, $"secret {run.Arguments[0]} has no driver", null, "Name a file with the new data.");

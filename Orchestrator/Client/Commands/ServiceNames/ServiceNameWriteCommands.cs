@@ -104,7 +104,7 @@ internal static class ServiceNameWriteCommands
     private static string[] ServicesOf(Invocation run, IReadOnlyList<string> current)
     {
         var (removed, names) = (run.List("--service-rm"), StringComparer.OrdinalIgnoreCase);
-        ListFlag.WarnOfMissing(run, "--service-rm", removed.Except(current, names));
+        ListFlag.WarnIfMissing(run, "--service-rm", removed.Except(current, names));
         return [.. current.Except(removed, names).Union(run.List("--service-add"), names)];
     }
 
@@ -112,7 +112,7 @@ internal static class ServiceNameWriteCommands
     {
         var removed = run.ParseEach("--port-rm", ServiceNamePortSyntax.Parse).Select(KeyOf).ToArray();
         var added = run.ParseEach("--port-add", ServiceNamePortSyntax.Parse);
-        ListFlag.WarnOfMissing(run, "--port-rm", removed.Except(current.Select(KeyOf)));
+        ListFlag.WarnIfMissing(run, "--port-rm", removed.Except(current.Select(KeyOf)));
         return [.. current.ExceptBy(removed.Concat(added.Select(KeyOf)), KeyOf), .. added];
 
         static string KeyOf(ServiceNamePortDto port) => $"{port.Port}/{port.Protocol}";

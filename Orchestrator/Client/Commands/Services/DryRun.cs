@@ -30,7 +30,7 @@ internal static class DryRun
         if (plan.Placed < plan.Tasks)
         {
             output.WriteLine();
-            output.WriteLine($"Next task after these: {DecisionText.Sentence(plan.Next)}");
+            output.WriteLine($"Next task after these: {DecisionText.Summary(plan.Next)}");
             WritePreemptions(output, plan.PushedOut ?? []);
         }
         DecisionText.Write(output, plan.Next);

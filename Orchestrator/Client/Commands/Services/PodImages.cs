@@ -4,7 +4,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Pins the images of init containers and sidecars by the rules of <see cref="ImageChoice"/>.</summary>
+/// <summary>Pins the images of init containers and sidecars by the rules of <see cref="ImagePinning"/>.</summary>
 internal static class PodImages
 {
     /// <returns>by container name</returns>
@@ -26,13 +26,13 @@ internal static class PodImages
             var view = AsService(member);
             var (container, old) = (view.Container(), before.GetValueOrDefault(member.Name!));
             var isNamed = container.Image != old;
-            var isNewTag = old is null || ImageChoice.Tagged(container.Image) != ImageChoice.Tagged(old);
+            var isNewTag = old is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(old);
             if (when == ImageFlags.Changed && !isNewTag)
                 container.Image = old;
-            var resolves = await ImageChoice.ShouldResolveAsync(run, view, when, isNamed, isNewTag, ct);
-            var ownAuth = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] own ? own : null;
+            var resolves = await ImagePinning.ShouldResolveAsync(run, view, when, isNamed, isNewTag, ct);
+            var header = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
             if (resolves)
-                await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isNewTag ? null : old, ct);
+                await ImagePinning.PinAsync(run, view, isNamed, header, isNewTag ? null : old, ct);
         }
         return auth;
     }
@@ -44,7 +44,7 @@ internal static class PodImages
         Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
     {
         var image = member.ContainerSpec?.Image;
-        var (mainRegistry, registry) = (ImageChoice.RegistryOf(spec.Container().Image), ImageChoice.RegistryOf(image));
+        var (mainRegistry, registry) = (ImagePinning.RegistryOf(spec.Container().Image), ImagePinning.RegistryOf(image));
         if (registry != mainRegistry && mainRegistry is not null
             && await new CredentialStore(run.Context).FindAsync(mainRegistry, ct) is { } found)
         {
@@ -52,7 +52,7 @@ internal static class PodImages
                 + $"registry, and the main image uses {mainRegistry}");
             return found.ToHeader();
         }
-        var auth = await ImageChoice.CredentialsAsync(run, image, ct);
+        var auth = await ImagePinning.CredentialsAsync(run, image, ct);
         if (auth == RegistryCredentials.None)
             return null;
         if (registry != mainRegistry)

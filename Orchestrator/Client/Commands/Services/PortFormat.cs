@@ -46,7 +46,7 @@ internal static class PortFormat
         + $"/{first.Protocol ?? "tcp"}";
 
     private static string Range(uint first, uint last) => first == last
-        ? Invariantly.Text(first)
+        ? Numbers.Text(first)
         : string.Create(CultureInfo.InvariantCulture, $"{first}-{last}");
 
     private static string Describe(PortConfigDto port)

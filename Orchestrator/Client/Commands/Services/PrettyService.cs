@@ -50,7 +50,7 @@ internal static class PrettyService
             return;
         text.Line("Next Run", job.NextExecution?.UtcDateTime.ToString("u", CultureInfo.InvariantCulture));
         text.List("Runs", job.Runs?.Select(run => $"{run.Number}: {run.Outcome}, started {Ages.Ago(run.StartedAt, now)}"
-            + (run.Message is { } why ? $": {why}" : "")));
+            + (run.Message is { } reason ? $": {reason}" : "")));
     }
 
     private static void WriteUpdate(PrettyText text, UpdateStatusDto? update, DateTimeOffset now)
@@ -73,7 +73,7 @@ internal static class PrettyService
         text.List("Preferences", placement.Preferences?.Select(
             preference => $"spread={preference.Spread?.SpreadDescriptor}"), 1);
         text.Line(
-            "Max Replicas Per Node", placement.MaxReplicas == 0 ? null : Invariantly.Text(placement.MaxReplicas), 1);
+            "Max Replicas Per Node", placement.MaxReplicas == 0 ? null : Numbers.Text(placement.MaxReplicas), 1);
     }
 
     private static void WriteRollout(PrettyText text, string title, UpdateConfigDto? config)
@@ -81,7 +81,7 @@ internal static class PrettyService
         if (config is null)
             return;
         text.Title(title);
-        text.Line("Parallelism", config.Parallelism == 0 ? "all" : Invariantly.Text(config.Parallelism), 1);
+        text.Line("Parallelism", config.Parallelism == 0 ? "all" : Numbers.Text(config.Parallelism), 1);
         text.Line("Delay", config.Delay == 0 ? null : DurationSyntax.Format(config.Delay), 1);
         text.Line("On failure", config.FailureAction, 1);
         text.Line("Monitoring Period", config.Monitor == 0 ? null : DurationSyntax.Format(config.Monitor), 1);
@@ -186,7 +186,7 @@ internal static class PrettyService
         text.Title("RestartPolicy");
         text.Line("Condition", policy.Condition, 1);
         text.Line("Delay", policy.Delay is { } delay ? DurationSyntax.Format(delay) : null, 1);
-        text.Line("Max attempts", policy.MaxAttempts is { } max and > 0 ? Invariantly.Text(max) : null, 1);
+        text.Line("Max attempts", policy.MaxAttempts is { } max and > 0 ? Numbers.Text(max) : null, 1);
         text.Line("Window", policy.Window is { } window and > 0 ? DurationSyntax.Format(window) : null, 1);
     }
 }

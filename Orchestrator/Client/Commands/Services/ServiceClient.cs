@@ -70,7 +70,7 @@ internal static class ServiceClient
     public static Task<ServiceUpdateResponseDto?> RollBackServiceAsync(
         this ApiClient api, ServiceDto service, ulong revision, CancellationToken ct) =>
         api.PostOptionalAsync(
-            ApiQuery.With(ActionPath(service, "/rollback"), ("to", Invariantly.Text(revision))),
+            ApiQuery.With(ActionPath(service, "/rollback"), ("to", Numbers.Text(revision))),
             body: null, WireJson.Default.ServiceUpdateResponseDto, ct);
 
     public static Task RemoveServiceAsync(this ApiClient api, string name, CancellationToken ct) =>
@@ -87,7 +87,7 @@ internal static class ServiceClient
     /// <returns>null if the revision is not stored, or before version 0.3</returns>
     public static async Task<ServiceSpecDto?> GetRevisionSpecAsync(
         this ApiClient api, string id, ulong revision, CancellationToken ct) => (await api.GetAsync(
-            ApiQuery.With(ApiQuery.Path(Extensions, id, "/revisions"), ("spec", Invariantly.Text(revision))),
+            ApiQuery.With(ApiQuery.Path(Extensions, id, "/revisions"), ("spec", Numbers.Text(revision))),
             () => WireJson.Default.IReadOnlyListRevisionDto, ct)).FirstOrDefault(item => item.Number == revision)?.Spec;
 
     public static JsonNode? ToJson(ServiceSpecDto spec) =>

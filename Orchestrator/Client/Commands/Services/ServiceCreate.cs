@@ -33,7 +33,7 @@ internal static class ServiceCreate
         if (run.Has("--format") && !run.IsOn("--dry-run"))
             throw CliException.Usage("--format requires --dry-run");
         var spec = await SpecBuilder.CreateAsync(run, ct);
-        var auth = await ImageChoice.MakeAsync(run, spec, before: null, ct);
+        var auth = await ImagePinning.ResolveAsync(run, spec, before: null, ct);
         auth = await PodImages.PinAsync(run, spec, PodImages.Of(null), auth, ct);
         if (run.IsOn("--dry-run"))
             return await DryRun.RunAsync(run, spec, ct);

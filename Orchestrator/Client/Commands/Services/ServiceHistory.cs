@@ -28,9 +28,9 @@ internal static class ServiceHistory
             string[] changes = revision.Changes is { Count: > 0 } all ? [.. all.Select(SpecChanges.Line)]
                 : [revision.Changes is null ? $"image {TextFormat.Image(revision.Image, false)}" : "none"];
             table.Add(
-                Invariantly.Text(revision.Number) + (revision.Current ? " *" : ""),
+                Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),
                 Ages.Ago(revision.CreatedAt, run.Now),
-                Invariantly.Text((ulong)revision.Running), changes[0]);
+                Numbers.Text((ulong)revision.Running), changes[0]);
             foreach (var change in changes[1..])
                 table.Add("", "", "", change);
             if (revision.MadeBy is { } author)

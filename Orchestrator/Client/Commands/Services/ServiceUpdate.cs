@@ -73,7 +73,7 @@ internal static class ServiceUpdate
         var member = spec.PodContainers().FirstOrDefault(container => container.Name == run.Text(PodFlags.Container));
         string? auth = null;
         if (member is null)
-            auth = await ImageChoice.MakeAsync(run, spec, image, ct);
+            auth = await ImagePinning.ResolveAsync(run, spec, image, ct);
         else if (run.IsOn(ImageFlags.WithAuth))
             auth = await PodImages.CredentialsAsync(run, spec, member, ct);
         return await PodImages.PinAsync(run, spec, podImages, auth, ct);

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Services;
 
 internal static class ServiceWait
 {
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public static CliCommand Build() => new(
         "service wait", "Wait for the latest run of a job to finish, and print its exit code: 0, or the code of the "
@@ -30,7 +30,7 @@ internal static class ServiceWait
                 $"service {service.Spec.Name} is not a job: it runs until it is removed", null,
                 $"See whether all of its tasks run: swarmnet service ps {service.Spec.Name}");
         var code = 0;
-        var poller = new Poller(run.Context.Clock, Period, run.Error.WriteLine);
+        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
         var hasEnded = await poller.WithinAsync(timeout, async token =>
         {
             if (EndedRun(service) is null)

@@ -28,11 +28,11 @@ internal static class SpecChanges
         var field = change.Subject ?? string.Join('.', parts[Math.Max(0, parts.Length - 2)..]);
         return change switch
         {
-            { Before: { } before, After: { } after } => $"{field}: {Short(before)} -> {Short(after)}",
-            { After: { } after } => $"{field}: + {Short(after)}",
-            _ => $"{field}: - {Short(change.Before ?? "")}",
+            { Before: { } before, After: { } after } => $"{field}: {Truncate(before)} -> {Truncate(after)}",
+            { After: { } after } => $"{field}: + {Truncate(after)}",
+            _ => $"{field}: - {Truncate(change.Before ?? "")}",
         };
     }
 
-    private static string Short(string value) => TextFormat.Truncate(value, MaxValueLength);
+    private static string Truncate(string value) => TextFormat.Truncate(value, MaxValueLength);
 }

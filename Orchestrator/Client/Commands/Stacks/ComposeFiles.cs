@@ -42,7 +42,7 @@ internal static class ComposeFiles
         try
         {
             var plan = await DeployedBuilds.PlanAsync(run, input, ct);
-            Tell(run, plan.Warnings);
+            Warn(run, plan.Warnings);
             return plan;
         }
         catch (ComposeException e)
@@ -52,16 +52,16 @@ internal static class ComposeFiles
     }
 
     /// <inheritdoc cref="StackPlanner.Merge"/>
-    public static string Merge(Invocation run, InputFiles files, bool variablesStay) =>
-        Read(run, () => StackPlanner.Merge(InputOf(run, files, stack: ""), variablesStay), areManifests: false);
+    public static string Merge(Invocation run, InputFiles files, bool keepsVariables) =>
+        Read(run, () => StackPlanner.Merge(InputOf(run, files, stack: ""), keepsVariables), areManifests: false);
 
-    public static void Tell(Invocation run, IEnumerable<ComposeProblem> warnings)
+    public static void Warn(Invocation run, IEnumerable<ComposeProblem> warnings)
     {
         foreach (var line in WarningReport.Lines(warnings))
             run.Error.WriteLine(line);
     }
 
-    public static CliException Refusal(int exitCode, IReadOnlyCollection<ComposeProblem> errors, bool areManifests) =>
+    public static CliException ErrorOf(int exitCode, IReadOnlyCollection<ComposeProblem> errors, bool areManifests) =>
         new(exitCode,
             $"{DecisionText.Count(errors.Count, "error")} in the {(areManifests ? "manifests" : "Compose files")}, "
                 + "so nothing was sent",
@@ -82,8 +82,8 @@ internal static class ComposeFiles
 
     private static CliException Report(Invocation run, ComposeException failure, bool areManifests)
     {
-        Tell(run, failure.Problems.Where(problem => !problem.IsError));
-        return Refusal(ExitCode.Usage, [.. failure.Problems.Where(problem => problem.IsError)], areManifests);
+        Warn(run, failure.Problems.Where(problem => !problem.IsError));
+        return ErrorOf(ExitCode.Usage, [.. failure.Problems.Where(problem => problem.IsError)], areManifests);
     }
 
     private static ComposeInput InputOf(Invocation run, InputFiles files, string stack)

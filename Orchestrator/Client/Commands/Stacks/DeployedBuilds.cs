@@ -51,7 +51,7 @@ internal static class DeployedBuilds
 
     /// <summary>Normalizes a name, because a service's label has the file's spelling, which may lack a tag.</summary>
     private static string KeyOf(string image) =>
-        ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImageChoice.Tagged(image))[^1] : image;
+        ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
 
     private static void Keep(Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto kept)
     {

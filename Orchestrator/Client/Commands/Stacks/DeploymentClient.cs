@@ -46,7 +46,7 @@ internal static class DeploymentClient
         TaskFileSpecDto file => JsonSerializer.SerializeToElement(file, WireJson.Default.TaskFileSpecDto),
         NetworkCreateDto network => JsonSerializer.SerializeToElement(network, WireJson.Default.NetworkCreateDto),
         ServiceNameSpecDto name => JsonSerializer.SerializeToElement(name, ServiceNameJson.Wire.ServiceNameSpecDto),
-        NamespaceDto space => JsonSerializer.SerializeToElement(space, AccessJson.Wire.NamespaceDto),
+        NamespaceDto ns => JsonSerializer.SerializeToElement(ns, AccessJson.Wire.NamespaceDto),
         PathBindRequestDto paths => JsonSerializer.SerializeToElement(paths, PathJson.Wire.PathBindRequestDto),
         BackupPolicyDto policy => JsonSerializer.SerializeToElement(policy, VolumeBackupJson.Wire.BackupPolicyDto),
         _ => throw new UnreachableException(),

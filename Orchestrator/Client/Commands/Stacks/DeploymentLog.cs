@@ -7,13 +7,13 @@ internal sealed class DeploymentLog(
     private NamespaceStep? _current;
 
     /// <returns>null for a request that belongs to no namespace's steps</returns>
-    public NamespaceStep? SpaceOf(StackRequest request) => namespaces.GetValueOrDefault(request);
+    public NamespaceStep? NamespaceOf(StackRequest request) => namespaces.GetValueOrDefault(request);
 
     public void Write(StackRequest request)
     {
         if (request.Lines.Count == 0 || request.Result is { Skipped: true })
             return;
-        if (hasHeadings && SpaceOf(request) is { } ns && ns != _current)
+        if (hasHeadings && NamespaceOf(request) is { } ns && ns != _current)
             output.WriteLine($"Namespace {(_current = ns).Name}:");
         foreach (var line in request.Lines)
             output.WriteLine(line);

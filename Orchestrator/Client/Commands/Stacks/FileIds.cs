@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class FileIds
 {
     /// <summary>The IDs of the existing secrets or configs, by name.</summary>
-    public static IReadOnlyDictionary<string, string> Before(ImmutableArray<FileStep> steps) =>
+    public static IReadOnlyDictionary<string, string> Existing(ImmutableArray<FileStep> steps) =>
         steps.Where(step => step.Before is not null)
             .ToDictionary(step => step.Name, step => step.Before!.Id, StringComparer.Ordinal);
 

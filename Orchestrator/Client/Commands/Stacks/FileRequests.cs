@@ -5,41 +5,41 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>The requests for the secrets, or for the configs, of one namespace.</summary>
-internal sealed class FileRequests(NamespaceStep space, ArgumentKind kind, ImmutableArray<FileStep> files)
+internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, ImmutableArray<FileStep> files)
 {
-    private readonly Dictionary<string, string> _ids = new(FileIds.Before(files), StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _ids = new(FileIds.Existing(files), StringComparer.Ordinal);
 
     /// <summary>The IDs by name, updated as requests are sent.</summary>
     public IReadOnlyDictionary<string, string> Ids => _ids;
 
     public IEnumerable<StackRequest> Writes(ImmutableArray<PlannedFile> planned) => files.Zip(planned)
-        .Where(pair => pair.First.Kind != FileStepKind.None).Select(pair => Write(pair.First, pair.Second.Place));
+        .Where(pair => pair.First.Kind != FileStepKind.None).Select(pair => Write(pair.First, pair.Second.Location));
 
     public StackRequest Removal(TaskFileDto file) =>
-        new(space.Run, $"remove {kind.Word}", file.Spec.Name!, ct => RemoveAsync(file, ct))
+        new(ns.Run, $"remove {kind.Name}", file.Spec.Name!, ct => RemoveAsync(file, ct))
         {
             Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
-            Phase = DeploymentPhases.Finish, Lines = [$"Removing {kind.Word} {file.Spec.Name}"],
+            Phase = DeploymentPhases.Finish, Lines = [$"Removing {kind.Name} {file.Spec.Name}"],
             Query = new Dictionary<string, string> { ["retain"] = "1" },
-            Tolerates = refusal => IsKept(refusal) && refusal.ConflictsWith.Count == 0,
+            Tolerates = error => IsKept(error) && error.ConflictsWith.Count == 0,
         };
 
-    public static void WarnOfKept(Invocation run, string file, string? reason) =>
+    public static void WarnNotRemoved(Invocation run, string file, string? reason) =>
         run.Error.WriteLine($"Warning: kept {file}: {reason}. Run the command again later to remove it.");
 
-    private StackRequest Write(FileStep file, ComposePlace place)
+    private StackRequest Write(FileStep file, SourceLocation location)
     {
         var wanted = file.Wanted!;
         // A new version keeps the fields that are omitted, including that its data is a template.
         if (file.Kind == FileStepKind.Replace)
             wanted = wanted with { Templating = wanted.Templating ?? new DriverDto { Name = "" } };
         var verb = file.Kind switch { FileStepKind.Create => "create", FileStepKind.Label => "update", _ => "rotate" };
-        return new(space.Run, $"{verb} {kind.Word}", file.Name, ct => SendAsync(file, wanted, ct))
+        return new(ns.Run, $"{verb} {kind.Name}", file.Name, ct => SendAsync(file, wanted, ct))
         {
-            Subject = $"{kind.Word} {file.Name}", Place = place, Body = wanted,
-            Lines = [$"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Word} {file.Name}"],
+            Subject = $"{kind.Name} {file.Name}", Location = location, Body = wanted,
+            Lines = [$"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Name} {file.Name}"],
             Query = Deferred(file) is { } names ? new Dictionary<string, string> { ["deferred"] = names } : null,
-            Explain = refusal => refusal.ExitCode == ExitCode.Failed ? Explain(file, refusal) : refusal,
+            MapError = error => error.ExitCode == ExitCode.Failed ? Explain(file, error) : error,
         };
     }
 
@@ -48,26 +48,26 @@ internal sealed class FileRequests(NamespaceStep space, ArgumentKind kind, Immut
     {
         if (file.Kind != FileStepKind.Replace)
             return null;
-        var names = space.Steps.Services.Where(step => step.Before is { Spec: var stored } && step.AwaitedJobs.Any()
+        var names = ns.Steps.Services.Where(step => step.Before is { Spec: var stored } && step.AwaitedJobs.Any()
             && (kind == TaskFileClient.Secret ? stored.SecretNames() : stored.ConfigNames()).Contains(file.Name));
         return string.Join(',', names.Select(step => step.Name)) is { Length: > 0 } list ? list : null;
     }
 
-    private CliException Explain(FileStep file, CliException refusal)
+    private CliException Explain(FileStep file, CliException error)
     {
         if (file.Wanted!.Driver is not null)
-            return new(ExitCode.NotFound, refusal.Message);
-        var isCertificate = space.Steps.Services.Any(step => GatewayOptions.Certificates.Read(step.Before?.Spec.Labels)
+            return new(ExitCode.NotFound, error.Message);
+        var isCertificate = ns.Steps.Services.Any(step => GatewayOptions.Certificates.Read(step.Before?.Spec.Labels)
             .Contains(file.Name, StringComparer.OrdinalIgnoreCase));
         return isCertificate
-            ? new(ExitCode.Conflict, refusal.Message, null,
+            ? new(ExitCode.Conflict, error.Message, null,
                 "To change domains together with their certificate, give the secret a new name.")
-            : refusal;
+            : error;
     }
 
     private async Task SendAsync(FileStep file, TaskFileSpecDto wanted, CancellationToken ct)
     {
-        var api = space.Run.Api;
+        var api = ns.Run.Api;
         if (file.Kind == FileStepKind.Create)
             _ids[file.Name] = (await api.CreateFileAsync(kind, wanted, ct)).Id;
         else if (file.Kind == FileStepKind.Replace)
@@ -80,14 +80,14 @@ internal sealed class FileRequests(NamespaceStep space, ArgumentKind kind, Immut
     {
         try
         {
-            await space.Run.Api.PruneFileAsync(kind, file.Id, ct);
+            await ns.Run.Api.PruneFileAsync(kind, file.Id, ct);
         }
         catch (CliException e) when (IsKept(e))
         {
-            WarnOfKept(space.Run, $"{kind.Word} {file.Spec.Name}", e.Message);
+            WarnNotRemoved(ns.Run, $"{kind.Name} {file.Spec.Name}", e.Message);
         }
     }
 
     /// <summary>A file in use is kept while services are deployed: a failed update rolls back to it.</summary>
-    private bool IsKept(CliException refusal) => refusal.Code == ErrorCodes.InUse && !space.Steps.Services.IsEmpty;
+    private bool IsKept(CliException error) => error.Code == ErrorCodes.InUse && !ns.Steps.Services.IsEmpty;
 }

@@ -16,7 +16,7 @@ internal static partial class LateRemovals
     public static HashSet<string> Choose(
         IEnumerable<ServiceDto> removed, IEnumerable<ServiceDto> kept, IReadOnlyList<ServiceSpecDto> wanted)
     {
-        var late = new HashSet<string>(StringComparer.Ordinal);
+        var deferred = new HashSet<string>(StringComparer.Ordinal);
         var takenNames = wanted.SelectMany(NamesOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var candidates = (
             from service in removed
@@ -26,9 +26,9 @@ internal static partial class LateRemovals
         var callers = new Queue<ServiceSpecDto>(kept.SelectMany(RunningSpecs));
         while (candidates.Count > 0 && callers.TryDequeue(out var caller))
             foreach (var called in HostNamesIn(caller).SelectMany(word => candidates[word]))
-                if (late.Add(called.Name!))
+                if (deferred.Add(called.Name!))
                     callers.Enqueue(called);
-        return late;
+        return deferred;
     }
 
     public static void Announce(Invocation run, IEnumerable<string> names)

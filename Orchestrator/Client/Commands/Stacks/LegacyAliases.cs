@@ -30,8 +30,8 @@ internal static class LegacyAliases
             return [];
         // The implied aliases follow the stated ones and the service's key.
         var implied = NetworksOf(service.Spec)
-            .SelectMany(joined => (joined.Aliases ?? []).SkipWhile(alias => alias != service.Key).Skip(1));
-        return [.. implied.Except(NetworksOf(before.Spec).SelectMany(joined => joined.Aliases ?? []))];
+            .SelectMany(network => (network.Aliases ?? []).SkipWhile(alias => alias != service.Key).Skip(1));
+        return [.. implied.Except(NetworksOf(before.Spec).SelectMany(network => network.Aliases ?? []))];
     }
 
     private static PlannedService Without(PlannedService service, string[] aliases)
@@ -39,7 +39,7 @@ internal static class LegacyAliases
         if (aliases.Length == 0)
             return service;
         var networks = NetworksOf(service.Spec).Select(
-            joined => joined with { Aliases = joined.Aliases?.Where(alias => !aliases.Contains(alias)).ToList() });
+            network => network with { Aliases = network.Aliases?.Where(alias => !aliases.Contains(alias)).ToList() });
         var template = service.Spec.TaskTemplate! with { Networks = [.. networks] };
         return service with { Spec = service.Spec with { TaskTemplate = template } };
     }

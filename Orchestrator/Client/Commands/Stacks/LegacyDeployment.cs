@@ -17,18 +17,18 @@ internal static class LegacyDeployment
     private const string Configs = "TaskTemplate.ContainerSpec.Configs";
 
     /// <returns>the steps with the managers' responses</returns>
-    public static Task<StackSteps> PreviewAsync(NamespaceStep space, CancellationToken ct) =>
-        StackPreview.MapServicesAsync(space.Plan, space.Steps, async step =>
+    public static Task<StackSteps> PreviewAsync(NamespaceStep ns, CancellationToken ct) =>
+        StackPreview.MapServicesAsync(ns.Plan, ns.Steps, async step =>
         {
             if (step.Wanted.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
-                await space.Existing.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
+                await ns.Existing.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
             // These managers would promote the canary.
             if (step.Wanted.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
                 step = step with { Resumes = false };
-            if (!space.IsNew)
-                step = await CompareAsync(space.Run, step, space.Steps, ct);
+            if (!ns.IsNew)
+                step = await CompareAsync(ns.Run, step, ns.Steps, ct);
             var warnings = step.Change?.Warnings ?? step.Placement?.Warnings ?? [];
-            return step.IsSent ? step with { Warnings = [.. warnings, .. await ReviewAsync(space, step, ct)] } : step;
+            return step.IsSent ? step with { Warnings = [.. warnings, .. await ReviewAsync(ns, step, ct)] } : step;
         });
 
     /// <summary>A service that conflicts is retried after the others, and again after pruning.</summary>
@@ -70,12 +70,12 @@ internal static class LegacyDeployment
     }
 
     private static async Task<IReadOnlyList<string>> ReviewAsync(
-        NamespaceStep space, ServiceStep step, CancellationToken ct)
+        NamespaceStep ns, ServiceStep step, CancellationToken ct)
     {
-        var run = space.Existing;
+        var run = ns.Existing;
         // Versions before 0.3 have no plugins.
         var review = await OptionalCall.TryAsync(
-            () => run.Api.ReviewServiceAsync(step.Wanted, space.IsNew ? space.Name : null, ct),
+            () => run.Api.ReviewServiceAsync(step.Wanted, ns.IsNew ? ns.Name : null, ct),
             e => LegacyErrors.IsUnknownRoute(e, run.Address));
         return review is null ? [] : review.Warnings;
     }
@@ -89,14 +89,14 @@ internal static class LegacyDeployment
             if (step.Before is null)
                 return step with { Placement = await run.Api.PlanPlacementAsync(known, skipsAdmission: true, ct) };
             var change = await run.Api.CompareServiceAsync(step.Before with { Spec = known }, skipsAdmission: true, ct);
-            var unknown = Unknown(step.Wanted, steps).ToImmutableArray();
+            var unknown = UnpreviewedChanges(step.Wanted, steps).ToImmutableArray();
             return step with { Change = unknown.IsEmpty ? change : With(change, unknown, step.Wanted) };
         }
         catch (CliException e) when (e.ExitCode == ExitCode.Conflict
-            ? IsOfStack(e, step, steps)
+            ? IsWithinStack(e, step, steps)
             : e.Status is 400 or 404 && NeedsNewObjects(known, steps))
         {
-            return step with { InTheWay = e.Message };
+            return step with { PreviewError = e.Message };
         }
     }
 
@@ -106,7 +106,7 @@ internal static class LegacyDeployment
         && (known.TaskTemplate!.Networks is []
             || steps.Secrets.Any(secret => secret.Kind != FileStepKind.None && known.UsesSecret(secret.Name)));
 
-    private static bool IsOfStack(CliException conflict, ServiceStep step, StackSteps steps) =>
+    private static bool IsWithinStack(CliException conflict, ServiceStep step, StackSteps steps) =>
         steps.Services.Where(other => other != step).Select(other => other.Name)
             .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
             .Any(name => conflict.ConflictsWith.Contains(name, StringComparer.OrdinalIgnoreCase));
@@ -115,13 +115,13 @@ internal static class LegacyDeployment
     private static ServiceSpecDto WithExistingObjects(ServiceSpecDto wanted, StackSteps steps)
     {
         var isNew = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        var spec = FileIds.Fill(wanted, FileIds.Before(steps.Secrets), FileIds.Before(steps.Configs));
+        var spec = FileIds.Fill(wanted, FileIds.Existing(steps.Secrets), FileIds.Existing(steps.Configs));
         spec.TaskTemplate!.Networks =
             [.. (spec.TaskTemplate.Networks ?? []).Where(network => !isNew.Contains(network.Target))];
         return spec;
     }
 
-    private static IEnumerable<SpecChangeDto> Unknown(ServiceSpecDto wanted, StackSteps steps)
+    private static IEnumerable<SpecChangeDto> UnpreviewedChanges(ServiceSpecDto wanted, StackSteps steps)
     {
         var networks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         return (wanted.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))

@@ -40,7 +40,7 @@ internal static class LegacyHostAccess
             run.Error.WriteLine($"Warning: service {service.Spec.Name} is deployed without "
                 + $"{string.Join(", ", ignored.Select(setting => setting.Key))}, as by the version that created it: "
                 + "no eligible node allows this host access. To grant it, start an upgraded node's daemon with "
-                + $"{NodeAllowances.Flag} {requested}, and deploy again.");
+                + $"{HostAccessSetting.Flag} {requested}, and deploy again.");
             var labels = service.Spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
                 .RemoveRange(ignored.Select(setting => setting.Label));
             services[index] = service with { Spec = service.Spec with { Labels = labels } };
@@ -49,7 +49,7 @@ internal static class LegacyHostAccess
     }
 
     private static string Requested(ServiceSpecDto spec) =>
-        spec.Labels is null ? "" : NodeAllowances.Format(NodeAllowances.RequiredBy(spec.Labels));
+        spec.Labels is null ? "" : HostAccessSetting.Format(HostAccessSetting.RequiredBy(spec.Labels));
 
     private static async Task<IReadOnlyList<string>> IgnoredAsync(
         Invocation run, ServiceDto service, string requested, CancellationToken ct)

@@ -41,15 +41,15 @@ internal static partial class ManifestFiles
 
     /// <summary>Prints the warnings.</summary>
     public static ManifestPlan Plan(
-        Invocation run, string stack, string space, ImmutableArray<Manifest> manifests,
+        Invocation run, string stack, string ns, ImmutableArray<Manifest> manifests,
         IReadOnlyList<ExistingObject>? existing, GatewayPortsDto? gateway = null)
     {
         var input = new ManifestInput
         {
-            Stack = stack, Namespace = space, Manifests = manifests, Existing = existing, Gateway = gateway ?? new(),
+            Stack = stack, Namespace = ns, Manifests = manifests, Existing = existing, Gateway = gateway ?? new(),
         };
         var plan = ComposeFiles.Read(run, () => ManifestPlanner.Plan(input), areManifests: true);
-        ComposeFiles.Tell(run, plan.Warnings);
+        ComposeFiles.Warn(run, plan.Warnings);
         return plan;
     }
 
@@ -60,16 +60,16 @@ internal static partial class ManifestFiles
         var contents = new List<ManifestFile>();
         foreach (var path in files.Named.SelectMany(name => PathsOf(files, name, isRecursive)).Distinct())
         {
-            var place = new ComposePlace(sources.Describe(path), 0);
-            if (sources.Read(path, place) is not { } content)
+            var location = new SourceLocation(sources.Describe(path), 0);
+            if (sources.Read(path, location) is not { } content)
                 continue;
             if (files.IsStandardInput(path) && IsBlank(content))
                 throw CliException.Usage(
                     "standard input is empty, so nothing was sent", null, "Check the command before the pipe.");
             if (ComposeKey().IsMatch(TextOf(content) ?? "") && !ManifestReader.IsManifest(content))
-                problems.Error(place, "this is a Compose file, which cannot be mixed with Kubernetes manifests or "
-                    + $"read from a folder: deploy it with swarmnet stack deploy -c {place} STACK");
-            contents.Add(new ManifestFile(place.Source, content));
+                problems.Error(location, "this is a Compose file, which cannot be mixed with Kubernetes manifests or "
+                    + $"read from a folder: deploy it with swarmnet stack deploy -c {location} STACK");
+            contents.Add(new ManifestFile(location.Source, content));
         }
         return problems.HasErrors ? throw new ComposeException(problems.All) : contents;
     }
@@ -136,7 +136,7 @@ internal static partial class ManifestFiles
     {
         try
         {
-            return JoinedEncodings.Decode(content);
+            return MixedEncodings.Decode(content);
         }
         catch (FormatException)
         {

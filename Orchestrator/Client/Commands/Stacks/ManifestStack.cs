@@ -27,7 +27,7 @@ internal sealed class ManifestStack
         await new StackDeployment(namespaces, _run.Out) { Basis = null }.ValidateAsync(isPreview: true, ct);
         if (namespaces.All(ns => ns.IsEmpty))
         {
-            StackDifferences.Write(_run.Out, new StackSteps());
+            StackDiff.Write(_run.Out, new StackSteps());
             return ExitCode.Ok;
         }
         foreach (var ns in namespaces.Where(ns => !ns.IsEmpty))
@@ -39,7 +39,7 @@ internal sealed class ManifestStack
             else if (namespaces.Count > 1 || ns.Name != targets.Current)
                 _run.Out.WriteLine($"Namespace {ns.Name}:");
             if (!ns.Steps.IsEmpty)
-                StackDifferences.Write(_run.Out, ns.Steps);
+                StackDiff.Write(_run.Out, ns.Steps);
         }
         return ExitCode.Changes;
     }
@@ -99,6 +99,6 @@ internal sealed class ManifestStack
     private async Task<(TargetNamespaces Targets, IReadOnlyList<NamespaceStep> Steps)> ReadAsync(CancellationToken ct)
     {
         var targets = await TargetNamespaces.ReadAsync(_run, ct);
-        return (targets, await ManifestSteps.MakeAsync(targets, _stack, _manifests, _prunes, ct));
+        return (targets, await ManifestSteps.CreateAsync(targets, _stack, _manifests, _prunes, ct));
     }
 }

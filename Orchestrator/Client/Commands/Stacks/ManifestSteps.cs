@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Translates the manifests of a stack against the state of their namespaces. Nothing is changed.</summary>
 internal static class ManifestSteps
 {
-    public static async Task<IReadOnlyList<NamespaceStep>> MakeAsync(
+    public static async Task<IReadOnlyList<NamespaceStep>> CreateAsync(
         TargetNamespaces targets, string stack, ImmutableArray<Manifest> manifests, bool prunes, CancellationToken ct)
     {
         var states = new Dictionary<string, StackState>(StringComparer.Ordinal);
@@ -20,28 +20,28 @@ internal static class ManifestSteps
         var plan = ManifestFiles.Plan(targets.In(targets.Current), stack, targets.Current, manifests,
             [.. states.SelectMany(pair => ExistingObjects.In(pair.Key, pair.Value, stack))], gateway);
         var steps = new List<NamespaceStep>();
-        foreach (var space in plan.Namespaces)
+        foreach (var ns in plan.Namespaces)
         {
-            var state = states.GetValueOrDefault(space.Namespace)
-                ?? await targets.ReadStateAsync(space.Namespace, space.IsDefined, ct);
-            steps.Add(await StepAsync(targets, space, state, prunes, ct));
+            var state = states.GetValueOrDefault(ns.Namespace)
+                ?? await targets.ReadStateAsync(ns.Namespace, ns.IsDefined, ct);
+            steps.Add(await StepAsync(targets, ns, state, prunes, ct));
         }
         return steps;
     }
 
     private static async Task<NamespaceStep> StepAsync(
-        TargetNamespaces targets, NamespacePlan space, StackState state, bool prunes, CancellationToken ct)
+        TargetNamespaces targets, NamespacePlan ns, StackState state, bool prunes, CancellationToken ct)
     {
-        var run = targets.In(space.Namespace);
-        var release = new HelmRelease(space, state);
+        var run = targets.In(ns.Namespace);
+        var release = new HelmRelease(ns, state);
         state = await state.CompareSecretsAsync(run, release.Plan, ct);
         var step = await CheckAsync(release);
         if (release.MissesUpgrade(step.Steps))
-            step = await CheckAsync(new HelmRelease(space, state, missed: release));
-        ComposeFiles.Tell(run, ChartPasswords.Warnings(space, step.Steps));
+            step = await CheckAsync(new HelmRelease(ns, state, missed: release));
+        ComposeFiles.Warn(run, ChartPasswords.Warnings(ns, step.Steps));
         return step;
 
         Task<NamespaceStep> CheckAsync(HelmRelease item) => targets.CheckAsync(
-            space.Namespace, space.Quota, item.Plan, state, StackSteps.Between(item.Plan, state, prunes), ct);
+            ns.Namespace, ns.Quota, item.Plan, state, StackSteps.Diff(item.Plan, state, prunes), ct);
     }
 }

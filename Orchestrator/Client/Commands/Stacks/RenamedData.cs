@@ -11,8 +11,8 @@ internal static class RenamedData
     public static List<string> Check(StackPlan plan, StackState state, StackSteps steps)
     {
         var warnings = steps.Services.SelectMany(AbandonedVolumes).ToList();
-        var leftovers = (
-            from service in steps.Pruning(plan with { DisabledServices = [] }, state).Removed
+        var orphans = (
+            from service in steps.WithPruning(plan with { DisabledServices = [] }, state).Removed
                 .ExceptBy(steps.Removed.Select(IdOf), IdOf)
             where Runs(service.Spec)
             from mount in DataOf(service.Spec)
@@ -21,7 +21,7 @@ internal static class RenamedData
             from step in steps.Services
             where step.Before is null && Runs(step.Wanted)
             from mount in DataOf(step.Wanted)
-            from old in leftovers[mount]
+            from old in orphans[mount]
             select new { New = step.Wanted, Old = old, mount.Source };
         foreach (var pair in shared.DistinctBy(pair => (pair.New.Name, pair.Old.Name)))
         {
@@ -66,7 +66,7 @@ internal static class RenamedData
         var container = spec.TaskTemplate!.ContainerSpec!;
         return
         [
-            ImageChoice.Tagged(container.Image), .. container.Command ?? [], .. container.Args ?? [],
+            ImagePinning.StripDigest(container.Image), .. container.Command ?? [], .. container.Args ?? [],
             .. container.Env ?? [], .. spec.TaskTemplate.Placement?.Constraints ?? [],
         ];
     }

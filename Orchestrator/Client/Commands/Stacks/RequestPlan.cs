@@ -29,14 +29,14 @@ internal static class RequestPlan
             return null;
         foreach (var (request, result) in requests.Zip(plan.Results))
             request.Result = result;
-        var refusals = new List<(StackRequest, CliException)>();
+        var errors = new List<(StackRequest, CliException)>();
         foreach (var request in requests)
         {
-            if (RefusalOf(run, request) is { } refusal && request.Tolerates?.Invoke(refusal) != true)
-                refusals.Add((request, request.Explain(refusal)));
+            if (ErrorOf(run, request) is { } error && request.Tolerates?.Invoke(error) != true)
+                errors.Add((request, request.MapError(error)));
         }
-        if (refusals.Count > 0)
-            throw Refusal(refusals, source);
+        if (errors.Count > 0)
+            throw CombineErrors(errors, source);
         return plan.Order.Count == requests.Count
             ? plan
             : throw new CliException(ExitCode.Failed, "the manager returned an incomplete plan, so nothing was sent");
@@ -44,7 +44,7 @@ internal static class RequestPlan
 
     /// <exception cref="CliException">the request was refused</exception>
     public static DeploymentResultDto ResultOf(StackRequest request) =>
-        RefusalOf(request.Run, request) is { } refusal ? throw refusal : request.Result!;
+        ErrorOf(request.Run, request) is { } error ? throw error : request.Result!;
 
     /// <summary>A client for requests that take longer with each write that they contain.</summary>
     public static ApiClient ClientFor(Invocation run, int writes)
@@ -53,19 +53,19 @@ internal static class RequestPlan
         return new(run.Address, run.Context.Clock) { Timeout = timeout < MaxTimeout ? timeout : MaxTimeout };
     }
 
-    private static CliException? RefusalOf(Invocation run, StackRequest request) =>
+    private static CliException? ErrorOf(Invocation run, StackRequest request) =>
         request.Result is { Status: { } status } result
             ? ApiErrors.From((HttpStatusCode)status, result.Error, $"at {run.Address}", run.Address.Target)
             : null;
 
-    private static CliException Refusal(List<(StackRequest Request, CliException Error)> refusals, string source)
+    private static CliException CombineErrors(List<(StackRequest Request, CliException Error)> errors, string source)
     {
-        var lines = refusals.Select(item => (item.Request.Place is { } place ? $"{place}: " : "")
+        var lines = errors.Select(item => (item.Request.Location is { } location ? $"{location}: " : "")
             + item.Request.Run.Hints.Apply($"{item.Request.Subject}: {item.Error.Message}"));
-        var fixes = refusals.Select(item => item.Error.Fix).OfType<string>().Distinct();
-        var first = refusals[0].Error;
+        var fixes = errors.Select(item => item.Error.Fix).OfType<string>().Distinct();
+        var first = errors[0].Error;
         return new CliException(
-            first.ExitCode, $"{DecisionText.Count(refusals.Count, "error")} in {source}, so nothing was sent",
+            first.ExitCode, $"{DecisionText.Count(errors.Count, "error")} in {source}, so nothing was sent",
             string.Join('\n', lines), string.Join('\n', fixes))
         {
             Code = first.Code,

@@ -23,6 +23,6 @@ internal static class SpecContainers
         .Concat(GatewayOptions.SecretsOf(spec.Labels)).Contains(name, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The gateway serves the config as an error or maintenance page.</summary>
-    public static bool UsesPage(this ServiceSpecDto spec, string name) =>
+    public static bool UsesGatewayPage(this ServiceSpecDto spec, string name) =>
         GatewayOptions.ConfigsOf(spec.Labels).Contains(name, StringComparer.OrdinalIgnoreCase);
 }

@@ -132,7 +132,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
             {
                 task.Placement ??= new PlacementDto();
                 task.Placement.Platforms ??=
-                    [new PlatformDto { Os = image.Platform.Os, Architecture = image.Platform.Condition }];
+                    [new PlatformDto { Os = image.Platform.Os, Architecture = image.Platform.NodeArchitecture }];
             }
             foreach (var container in task.Containers().Where(container => container.Image == tag))
                 container.Image = $"{tag}@{image.Digest}";

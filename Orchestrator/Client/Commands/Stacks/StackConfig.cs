@@ -21,7 +21,7 @@ internal static class StackConfig
         var files = ComposeFiles.Of(run);
         run.Out.Write(ManifestFiles.AreNamed(files)
             ? Objects(run, files)
-            : ComposeFiles.Merge(run, files, variablesStay: run.IsOn(Raw)));
+            : ComposeFiles.Merge(run, files, keepsVariables: run.IsOn(Raw)));
         return Task.FromResult(ExitCode.Ok);
     }
 
@@ -31,6 +31,6 @@ internal static class StackConfig
         // The command has no stack name. A one-letter placeholder cannot make an object's name too long.
         ManifestFiles.Plan(
             run, stack: "s", run.Globals.Namespace ?? TargetNamespaces.Default, manifests, existing: null);
-        return string.Join("---\n", manifests.Select(item => YamlWriter.Write(item.Body, dollarsAreText: false)));
+        return string.Join("---\n", manifests.Select(item => YamlWriter.Write(item.Body, escapeDollars: false)));
     }
 }

@@ -23,12 +23,12 @@ internal static class StackConflicts
     public static string Describe(IEnumerable<ServiceSpecDto> users) => string.Join(", ", users
         .Select(spec => StackNames.OriginOf(spec.Labels) ?? $"service {spec.Name}").Order(StringComparer.Ordinal));
 
-    public static CliException StillNeeded(IEnumerable<string> reasons) => new(
+    public static CliException InUseError(IEnumerable<string> reasons) => new(
         ExitCode.Conflict, "objects that would be removed are still needed, so nothing was sent",
         string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
 
     /// <summary>Services in which a mount would change between a named volume and a host path or NFS share.</summary>
-    public static IEnumerable<ServiceSpecDto> Rebound(StackSteps steps)
+    public static IEnumerable<ServiceSpecDto> StorageChanges(StackSteps steps)
     {
         return steps.Services.Where(step => step.Before is { } before && Storage(before.Spec)
                 .Select(mount => mount with { IsNamed = !mount.IsNamed }).Intersect(Storage(step.Wanted)).Any())
@@ -44,7 +44,7 @@ internal static class StackConflicts
                 mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs");
     }
 
-    public static CliException OtherData(IReadOnlyList<ServiceSpecDto> services) => new(
+    public static CliException StorageChangeError(IReadOnlyList<ServiceSpecDto> services) => new(
         ExitCode.Conflict, $"{Describe(services)} would start on other data, so nothing was sent",
         "a mount that is in use would get another volume, as when a PersistentVolume is added or removed",
         "If you intend that, first delete the workload, which keeps its data: swarmnet service rm "
@@ -55,20 +55,20 @@ internal static class StackConflicts
 
     private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
     {
-        foreach (var (name, request, place) in plan.Networks.Where(network => !network.IsCommon))
+        foreach (var (name, request, location) in plan.Networks.Where(network => !network.IsShared))
         {
             var network = state.Networks.FirstOrDefault(item => item.Name == name)
                 ?? (request is null ? state.Networks.FirstOrDefault(item => item.Id == name) : null);
             if (request is null && network is null)
-                yield return Error(place, $"external network {name} does not exist: create it with "
+                yield return Error(location, $"external network {name} does not exist: create it with "
                     + $"swarmnet network create {name}, or remove external");
             else if (request is null || network is null)
                 continue;
             else if (StackNames.Of(network.Labels) != plan.Name)
-                yield return Error(place, $"network {name} already exists and does not belong to this stack: "
+                yield return Error(location, $"network {name} already exists and does not belong to this stack: "
                     + RenameHint(plan));
             else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } other)
-                yield return new ComposeProblem(place, $"{other}: network {name} already exists with different "
+                yield return new ComposeProblem(location, $"{other}: network {name} already exists with different "
                     + "settings, and networks cannot be changed. To recreate it, first run "
                     + $"swarmnet stack rm {plan.Name}",
                     IsError: false);
@@ -93,7 +93,7 @@ internal static class StackConflicts
     private static IEnumerable<ComposeProblem> Missing(
         string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
         .Where(file => file.Request is null && found.All(item => item.Spec.Name != file.Name))
-        .Select(file => Error(file.Place, plan.IsFromManifests
+        .Select(file => Error(file.Location, plan.IsFromManifests
             ? $"{kind} {file.Name} does not exist: add the {(kind == "secret" ? "Secret" : "ConfigMap")} that defines "
                 + $"it, or create it with swarmnet {kind} create {file.Name} FILE"
             : $"external {kind} {file.Name} does not exist: create it with "
@@ -105,7 +105,7 @@ internal static class StackConflicts
         from pair in planned.Zip(steps, (file, step) => (file, step))
         where pair.step is { Kind: FileStepKind.Replace, Before: { } before }
             && StackNames.Of(before.Spec.Labels) != plan.Name
-        select Error(pair.file.Place, $"{kind} {pair.file.Name} already exists with different content and does not "
+        select Error(pair.file.Location, $"{kind} {pair.file.Name} already exists with different content and does not "
             + $"belong to this stack: {RenameHint(plan)}");
 
     /// <summary>The managers ignore the case of names, and cannot rename.</summary>
@@ -115,7 +115,7 @@ internal static class StackConflicts
         .Join(found, file => file.Name, item => item.Spec.Name, (file, item) => (file, other: item.Spec.Name),
             StringComparer.OrdinalIgnoreCase)
         .Where(pair => pair.other != pair.file.Name)
-        .Select(pair => Error(pair.file.Place, $"{kind} {pair.file.Name} differs from the existing {pair.other} only "
+        .Select(pair => Error(pair.file.Location, $"{kind} {pair.file.Name} differs from the existing {pair.other} only "
             + "in case: keep that spelling, or remove the existing one first"));
 
     private static string RenameHint(StackPlan plan) => plan.IsFromManifests
@@ -128,9 +128,9 @@ internal static class StackConflicts
         {
             var name = planned.Spec.Name;
             if (ServiceNameRules.ProblemOf(planned.Spec) is { } problem)
-                yield return Error(planned.Place, $"service name {name}: {problem}");
+                yield return Error(planned.Location, $"service name {name}: {problem}");
             else if (step.Before is { } before && StackNames.Of(before.Spec.Labels) != plan.Name)
-                yield return Error(planned.Place, $"service name {name} already exists and does not belong to this "
+                yield return Error(planned.Location, $"service name {name} already exists and does not belong to this "
                     + $"stack: choose another name, or remove the existing one with swarmnet service-name rm {name}");
         }
     }
@@ -140,9 +140,9 @@ internal static class StackConflicts
         var others = state.Services.Where(service => StackNames.Of(service) != plan.Name)
             .Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return plan.Services.Where(service => others.Contains(service.Spec.Name)).Select(service => Error(
-            service.Place, $"service {service.Spec.Name} already exists and does not belong to this stack: choose "
+            service.Location, $"service {service.Spec.Name} already exists and does not belong to this stack: choose "
                 + $"another name, or remove the existing service with swarmnet service rm {service.Spec.Name}"));
     }
 
-    private static ComposeProblem Error(ComposePlace place, string text) => new(place, text, IsError: true);
+    private static ComposeProblem Error(SourceLocation location, string text) => new(location, text, IsError: true);
 }

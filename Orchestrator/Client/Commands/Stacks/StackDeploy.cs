@@ -82,7 +82,7 @@ internal static class StackDeploy
             var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
             await images.PrepareAsync(plan, ct);
             var basis = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
-            var step = await StackPreview.MakeAsync(run, plan, run.IsOn(Prune), ct);
+            var step = await StackPreview.CreateAsync(run, plan, run.IsOn(Prune), ct);
             var attempt = new StackDeployment([step], run.Out) { Basis = basis, BuiltImages = images.Names };
             await attempt.ValidateAsync(isPreview, ct);
             if (isPreview)
@@ -95,7 +95,7 @@ internal static class StackDeploy
         var steps = ns.Steps;
         if (isPreview)
         {
-            StackDifferences.Write(run.Out, steps);
+            StackDiff.Write(run.Out, steps);
             return steps.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))

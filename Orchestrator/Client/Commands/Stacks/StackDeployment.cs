@@ -20,9 +20,9 @@ internal sealed class StackDeployment
     public StackDeployment(IReadOnlyList<NamespaceStep> steps, TextWriter log, params IEnumerable<StackRequest> last)
     {
         (_steps, _last) = (steps, [.. last]);
-        _parts = [.. steps.Select(space => new StackRequests(space))];
-        var spaceOf = steps.Zip(_parts).SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
-        _log = new(log, spaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
+        _parts = [.. steps.Select(ns => new StackRequests(ns))];
+        var namespaceOf = steps.Zip(_parts).SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
+        _log = new(log, namespaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
     }
 
     /// <inheritdoc cref="DeploymentClient.GetDeploymentBasisAsync"/>
@@ -51,8 +51,8 @@ internal sealed class StackDeployment
             _parts.ForEach(part => part.ApplyResults());
             return;
         }
-        foreach (var space in _steps)
-            space.Steps = await LegacyDeployment.PreviewAsync(space, ct);
+        foreach (var ns in _steps)
+            ns.Steps = await LegacyDeployment.PreviewAsync(ns, ct);
     }
 
     /// <param name="submissions">null submits only once</param>
@@ -67,11 +67,11 @@ internal sealed class StackDeployment
     }
 
     /// <returns>the stack revision; null unless the leader executes the deployment in that namespace</returns>
-    public ulong? RevisionIn(NamespaceStep space)
+    public ulong? RevisionIn(NamespaceStep ns)
     {
-        if (space.Name.Length == 0)
+        if (ns.Name.Length == 0)
             return _revisions.Count == 0 ? null : _revisions.Values.Single();
-        return _revisions.TryGetValue(space.Name, out var number) ? number : null;
+        return _revisions.TryGetValue(ns.Name, out var number) ? number : null;
     }
 
     /// <summary>Call this after the deployment has succeeded.</summary>
@@ -104,10 +104,10 @@ internal sealed class StackDeployment
 
     private async Task<bool> TrySubmitAsync(Submissions? submissions, bool waits, CancellationToken ct)
     {
-        var own = new List<StackRequest>();
+        var inner = new List<StackRequest>();
         foreach (var part in _parts)
-            own.AddRange(await part.PrepareSubmissionAsync(ct));
-        var requests = WithOuterRequests(own);
+            inner.AddRange(await part.PrepareSubmissionAsync(ct));
+        var requests = WithOuterRequests(inner);
         if (await (submissions?.SendAsync(SubmitAsync, ct) ?? SubmitAsync()) is not { } plan)
         {
             _parts.ForEach(part => part.AbandonSubmission());
@@ -124,7 +124,7 @@ internal sealed class StackDeployment
             else
                 _log.Write(request);
             if (result is { Status: not null, Deferred: false } && request.Action.Split(' ') is ["remove", var kind])
-                FileRequests.WarnOfKept(request.Run, $"{kind} {request.Name}", result.Error?.Message);
+                FileRequests.WarnNotRemoved(request.Run, $"{kind} {request.Name}", result.Error?.Message);
         }
         ServiceUpdateCalls.Warn(Run, [.. warnings.Union(plan.Warnings ?? [])]);
         AnnounceDeferred(Run, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));

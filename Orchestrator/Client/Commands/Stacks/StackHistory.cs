@@ -45,11 +45,11 @@ internal static class StackHistory
         {
             var lines = revision.Changes.SelectMany(Lines).DefaultIfEmpty("none").ToList();
             if (revision.RollbackTo is { } target)
-                lines.Insert(0, $"rollback to revision {Invariantly.Text(target)}");
+                lines.Insert(0, $"rollback to revision {Numbers.Text(target)}");
             if (revision.MadeBy is { } author)
                 lines.Add($"by {author}");
             table.Add(
-                Invariantly.Text(revision.Number) + (revision.Current ? " *" : ""),
+                Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),
                 Ages.Ago(revision.CreatedAt, run.Now), revision.Status, lines[0]);
             foreach (var line in lines.Skip(1))
                 table.Add("", "", "", line);

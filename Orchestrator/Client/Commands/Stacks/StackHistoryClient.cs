@@ -58,7 +58,7 @@ internal static class StackHistoryClient
 
     /// <summary>Removes a secret or config, but keeps the versions that its stack's history needs.</summary>
     public static Task PruneFileAsync(this ApiClient api, ArgumentKind kind, string id, CancellationToken ct) =>
-        api.DeleteAsync(ApiQuery.With(ApiQuery.Path($"{kind.Word}s", id), ("retain", "1")), ct);
+        api.DeleteAsync(ApiQuery.With(ApiQuery.Path($"{kind.Name}s", id), ("retain", "1")), ct);
 
     public static Task<IgnoredHostAccessDto> GetIgnoredHostAccessAsync(
         this ApiClient api, string service, string requested, CancellationToken ct) =>
@@ -72,5 +72,5 @@ internal static class StackHistoryClient
 
     private static string PathOf(string stack, string suffix) => ApiQuery.Path("swarmnet/v1/stacks", stack, suffix);
 
-    private static string? Text(ulong? number) => number is { } value ? Invariantly.Text(value) : null;
+    private static string? Text(ulong? number) => number is { } value ? Numbers.Text(value) : null;
 }

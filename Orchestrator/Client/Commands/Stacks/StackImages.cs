@@ -6,16 +6,16 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Resolves the images of a stack's services, as <see cref="ImageChoice"/> does for one service.</summary>
+/// <summary>Resolves the images of a stack's services, as <see cref="ImagePinning"/> does for one service.</summary>
 internal static class StackImages
 {
-    /// <param name="usual">the default of <see cref="ImageFlags.Resolve"/></param>
-    public static IEnumerable<Option> Flags(string usual = ImageFlags.Always)
+    /// <param name="defaultValue">the default of <see cref="ImageFlags.Resolve"/></param>
+    public static IEnumerable<Option> Flags(string defaultValue = ImageFlags.Always)
     {
         var resolve = Flag.Text(
             ImageFlags.Resolve, "Resolve image tags to digests, so that all tasks run the same image: "
-                + $"always, changed (only images changed in the file), never (default {usual})", "when");
-        resolve.DefaultValueFactory = _ => usual;
+                + $"always, changed (only images changed in the file), never (default {defaultValue})", "when");
+        resolve.DefaultValueFactory = _ => defaultValue;
         return
         [
             resolve,
@@ -24,7 +24,7 @@ internal static class StackImages
     }
 
     /// <summary>Writes the resolved images into the desired spec.</summary>
-    public static async Task<ServiceStep> ChooseAsync(Invocation run, ServiceStep step, CancellationToken ct)
+    public static async Task<ServiceStep> ResolveAsync(Invocation run, ServiceStep step, CancellationToken ct)
     {
         var before = step.Before?.Spec.TaskTemplate;
         var (registry, auth) = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
@@ -46,13 +46,13 @@ internal static class StackImages
             if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
                 return; // a host program, or pinned in the file
             var declared = spec.TaskTemplate?.Placement?.Platforms;
-            var isKept = old is not null && ImageChoice.Tagged(old) == ImageChoice.Tagged(image);
+            var isKept = old is not null && ImagePinning.StripDigest(old) == ImagePinning.StripDigest(image);
             if (isKept && stored?.Placement?.Platforms is { Count: > 0 } platforms)
                 spec.Placement().Platforms = platforms;
             if (isKept && policy is ImageFlags.Changed or ImageFlags.Never)
                 spec.Container().Image = old;
-            else if (policy != ImageFlags.Never && await ImageChoice.CanResolveAsync(run, spec, ct))
-                await ImageChoice.PinAsync(
+            else if (policy != ImageFlags.Never && await ImagePinning.CanResolveAsync(run, spec, ct))
+                await ImagePinning.PinAsync(
                     run, spec, isNamed: !isKept, name.Registry == registry ? auth : null, isKept ? old : null, ct);
             if (declared is not null)
                 spec.Placement().Platforms = declared;
@@ -63,7 +63,7 @@ internal static class StackImages
     private static async Task<(string? Registry, string? Auth)> CredentialsAsync(
         Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
-        var registries = spec.TaskTemplate.Containers().Select(container => ImageChoice.RegistryOf(container.Image))
+        var registries = spec.TaskTemplate.Containers().Select(container => ImagePinning.RegistryOf(container.Image))
             .OfType<string>().Distinct().ToList();
         var found = new List<(string Registry, string Auth)>();
         foreach (var registry in registries.Count > 1 ? registries : [])
@@ -75,6 +75,6 @@ internal static class StackImages
         var image = spec.Container().Image;
         if (found.Count > 0)
             return found[0];
-        return (ImageChoice.RegistryOf(image), await ImageChoice.CredentialsAsync(run, image, ct));
+        return (ImagePinning.RegistryOf(image), await ImagePinning.CredentialsAsync(run, image, ct));
     }
 }

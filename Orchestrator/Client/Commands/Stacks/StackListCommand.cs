@@ -7,7 +7,7 @@ internal static class StackListCommand
     private static readonly Column<IGrouping<string, ServiceDto>>[] Columns =
     [
         new("Name", "NAME", stack => stack.Key),
-        new("Services", "SERVICES", stack => Invariantly.Text((ulong)stack.Count())),
+        new("Services", "SERVICES", stack => Numbers.Text((ulong)stack.Count())),
     ];
 
     public static CliCommand Build() => new("stack ls", "List the stacks, with the number of their services.", RunAsync)

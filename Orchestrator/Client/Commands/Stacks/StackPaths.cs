@@ -30,12 +30,12 @@ internal static class StackPaths
         if (deployed.Bindings.AcceptsUploads)
         {
             plan = MovedPaths.KeepNames(run, plan, deployed);
-            var uses = await PathChoice.ChooseAsync(run, plan, deployed, onNodes, ct);
+            var uses = await PathSelection.ChooseAsync(run, plan, deployed, onNodes, ct);
             var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
-            var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Refused], ct);
+            var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Rejected], ct);
             if (synced.Count > 0)
                 uploads = new PathUploads(run, plan, deployed, uses.FindAll(use => !synced.Contains(use))).Prepare();
-            plan = await UploadModes.KeepAsync(run, uploads.Apply(), uploads.Trees, ct);
+            plan = await UploadModes.ReuseAsync(run, uploads.Apply(), uploads.Trees, ct);
         }
         return KeepBindSources(run, plan, onNodes);
     }
@@ -60,7 +60,7 @@ internal static class StackPaths
         if (failures.Count > 0)
             throw new CliException(
                 ExitCode.NotConverged, "tasks do not have the local files of their project paths",
-                string.Join('\n', failures), PathUploads.Remedies);
+                string.Join('\n', failures), PathUploads.SeedingHint);
     }
 
     /// <summary>In another checkout, <c>./data</c> is another absolute path, which does not have the data.</summary>
@@ -100,9 +100,9 @@ internal static class StackPaths
     /// <summary>On the node itself, the user can see both folders, and may have moved the project.</summary>
     private static bool IsMovedLocally(Invocation run, string folder, BoundPathDto old, string name, string source)
     {
-        var isGone = old.Local && !run.Context.PathExists(old.Source);
+        var isMissing = old.Local && !run.Context.PathExists(old.Source);
         var isOnThisHost = (old.Local || old.Node.Length == 0) && IsLocal(run, folder);
-        return isOnThisHost && (isGone || HasData(run, source) || HasData(run, Resolve(old.Name, name, source)));
+        return isOnThisHost && (isMissing || HasData(run, source) || HasData(run, Resolve(old.Name, name, source)));
     }
 
     /// <returns>null if there is nothing to bind</returns>

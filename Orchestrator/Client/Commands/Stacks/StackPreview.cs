@@ -10,13 +10,13 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class StackPreview
 {
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
-    public static async Task<NamespaceStep> MakeAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
+    public static async Task<NamespaceStep> CreateAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
         plan = await LegacyHostAccess.OmitAsync(run, plan, ct);
         plan = await StackPaths.KeepSourcesAsync(run, plan, ct);
         var state = await StackState.ReadAsync(run, plan, prunes, ct);
         plan = await LegacyAliases.OmitAsync(run, plan, state, ct);
-        var steps = StackSteps.Between(plan, state, prunes);
+        var steps = StackSteps.Diff(plan, state, prunes);
         ServiceUpdateCalls.Warn(run, RenamedData.Check(plan, state, steps));
         var disabled = state.Services.Select(item => item.Spec.Name!).Where(plan.DisabledServices.Contains);
         foreach (var kept in prunes ? disabled : [])
@@ -28,22 +28,22 @@ internal static class StackPreview
     }
 
     /// <returns>the steps with their images</returns>
-    /// <inheritdoc cref="MakeAsync"/>
+    /// <inheritdoc cref="CreateAsync"/>
     public static async Task<StackSteps> CheckAsync(
         Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
     {
         var conflicts = StackConflicts.Of(plan, state, steps)
             .ToLookup(problem => problem.IsError, problem => problem with { Text = run.Hints.Apply(problem.Text) });
-        ComposeFiles.Tell(run, conflicts[false]);
+        ComposeFiles.Warn(run, conflicts[false]);
         if (conflicts[true].Any())
-            throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
+            throw ComposeFiles.ErrorOf(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
         await BackupConflicts.CheckAsync(run, plan, state, steps, ct);
         // Versions before 0.4 ignore the label.
         if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
             && await run.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
             run.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
                 + "then, deploy through an upgraded manager, or with --with-registry-auth.");
-        return await MapServicesAsync(plan, steps, step => StackImages.ChooseAsync(run, step, ct));
+        return await MapServicesAsync(plan, steps, step => StackImages.ResolveAsync(run, step, ct));
     }
 
     /// <exception cref="CliException">lists the errors of all services</exception>
@@ -51,7 +51,7 @@ internal static class StackPreview
         StackPlan plan, StackSteps steps, Func<ServiceStep, Task<ServiceStep>> map)
     {
         var services = ImmutableArray.CreateBuilder<ServiceStep>(steps.Services.Length);
-        var refusals = new List<ComposeProblem>();
+        var errors = new List<ComposeProblem>();
         var exitCode = ExitCode.Ok;
         foreach (var (planned, step) in plan.Services.Zip(steps.Services))
             try
@@ -60,11 +60,11 @@ internal static class StackPreview
             }
             catch (CliException e) when (e.ExitCode is ExitCode.Failed or ExitCode.NotFound or ExitCode.Conflict)
             {
-                refusals.Add(new(planned.Place, $"{StackConflicts.SubjectOf(planned)}: {e.Message}", IsError: true));
+                errors.Add(new(planned.Location, $"{StackConflicts.SubjectOf(planned)}: {e.Message}", IsError: true));
                 exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
             }
-        return refusals.Count > 0
-            ? throw ComposeFiles.Refusal(exitCode, refusals, plan.IsFromManifests)
+        return errors.Count > 0
+            ? throw ComposeFiles.ErrorOf(exitCode, errors, plan.IsFromManifests)
             : steps with { Services = services.ToImmutable() };
     }
 }

@@ -14,7 +14,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 internal static class StackRemove
 {
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public static CliCommand Build() => new(
         "stack rm", "Remove stacks with their services, secrets, configs, networks and backup policies; volumes and "
@@ -77,7 +77,7 @@ internal static class StackRemove
         var secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, filter, ct);
         var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
         var networks = await run.Api.ListNetworksAsync(filter, ct);
-        var names = await StackState.AnyNamesAsync(run, filter, ct);
+        var names = await StackState.TryListNamesAsync(run, filter, ct);
         var policies = (await run.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
         ServiceUpdateCalls.Warn(run, [.. policies.Select(BackupConflicts.RemovalWarning)]);
         return
@@ -95,7 +95,7 @@ internal static class StackRemove
         ];
 
         StackItem OfFile(ArgumentKind kind, TaskFileDto file) =>
-            new(kind.Word, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
+            new(kind.Name, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
     }
 
     /// <summary>Fails before any removal if the managers must keep one service, as during a restore.</summary>
@@ -106,7 +106,7 @@ internal static class StackRemove
             new StackRequest(run, "remove service", service.Id, token => run.Api.RemoveServiceAsync(service.Id, token))
             {
                 Subject = $"removing service {service.Spec.Name}", Phase = DeploymentPhases.Prune,
-                Tolerates = refusal => refusal.Code != ErrorCodes.InUse,
+                Tolerates = error => error.Code != ErrorCodes.InUse,
             });
         await RequestPlan.PostAsync(run, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
     }
@@ -136,7 +136,7 @@ internal static class StackRemove
     private static async Task WaitForTasksAsync(Invocation run, string stack, CancellationToken ct)
     {
         var printer = ProgressPrinter.For(run.Context);
-        await new Poller(run.Context.Clock, Period, printer.Note).UntilAsync(async () =>
+        await new Poller(run.Context.Clock, PollInterval, printer.Note).UntilAsync(async () =>
         {
             var tasks = await run.Api.ListTasksAsync([StackNames.Filter(stack)], ct);
             if (tasks.Count == 0)

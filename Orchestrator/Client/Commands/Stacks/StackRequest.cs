@@ -17,7 +17,7 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     /// <summary>Names the object in errors.</summary>
     public string Subject { get; init; } = name;
 
-    public ComposePlace? Place { get; init; }
+    public SourceLocation? Location { get; init; }
 
     /// <summary>The output when it has taken effect, as docker stack deploy prints it.</summary>
     public IReadOnlyList<string> Lines { get; init; } = [];
@@ -43,15 +43,15 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     public Func<CliException, bool>? Tolerates { get; init; }
 
     /// <summary>Adds advice to a refusal, or gives it the exit code that scripts expect.</summary>
-    public Func<CliException, CliException> Explain { get; init; } = refusal => refusal;
+    public Func<CliException, CliException> MapError { get; init; } = error => error;
 
     /// <summary>Set by the validation, and again by the submission.</summary>
     public DeploymentResultDto? Result { get; set; }
 
     /// <summary>For an object that a role cannot apply, <c>apply</c> exits as for an invalid one.</summary>
-    public static CliException NeedsAdministrator(CliException refusal) => refusal.Code == ErrorCodes.Forbidden
-        ? new(ExitCode.Failed, refusal.Message, null, "Ask an administrator to apply it.") { Code = refusal.Code }
-        : refusal;
+    public static CliException NeedsAdministrator(CliException error) => error.Code == ErrorCodes.Forbidden
+        ? new(ExitCode.Failed, error.Message, null, "Ask an administrator to apply it.") { Code = error.Code }
+        : error;
 
     public async Task SendAsync(CancellationToken ct)
     {

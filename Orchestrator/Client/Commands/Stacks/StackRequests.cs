@@ -24,34 +24,34 @@ internal sealed class StackRequests
     private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
     private bool _arePathsPrepared;
 
-    public StackRequests(NamespaceStep space)
+    public StackRequests(NamespaceStep ns)
     {
-        _ns = space;
-        _secrets = new FileRequests(space, TaskFileClient.Secret, Steps.Secrets);
-        _configs = new FileRequests(space, TaskFileClient.Config, Steps.Configs);
-        Namespace = space.IsNew || space.Quota is not null ? WriteNamespace() : null;
-        var names = Steps.Names.Zip(space.Plan.ServiceNames).Where(pair => pair.First.IsChange)
+        _ns = ns;
+        _secrets = new FileRequests(ns, TaskFileClient.Secret, Steps.Secrets);
+        _configs = new FileRequests(ns, TaskFileClient.Config, Steps.Configs);
+        Namespace = ns.IsNew || ns.Quota is not null ? WriteNamespace() : null;
+        var names = Steps.Names.Zip(ns.Plan.ServiceNames).Where(pair => pair.First.IsChange)
             .ToLookup(pair => pair.First.Before is null);
         var replaced = Steps.ReplacedWriters();
         Add(Steps.Networks.Select(CreateNetwork));
         // Version 0.3 cannot preview new names. If it refuses one, nothing that runs has changed yet.
-        Add(names[true].Select(pair => WriteName(pair.First, pair.Second.Place)));
-        Add(_secrets.Writes(space.Plan.Secrets));
-        Add(_configs.Writes(space.Plan.Configs));
+        Add(names[true].Select(pair => WriteName(pair.First, pair.Second.Location)));
+        Add(_secrets.Writes(ns.Plan.Secrets));
+        Add(_configs.Writes(ns.Plan.Configs));
         Add(replaced.Select(service => RemoveService(service, DeploymentPhases.Change)));
         Add(BindPaths());
         // Tasks resolve these names as soon as they start.
-        Add(names[false].Select(pair => WriteName(pair.First, pair.Second.Place)));
+        Add(names[false].Select(pair => WriteName(pair.First, pair.Second.Location)));
         var parked = DomainSwaps.Park([.. Steps.Services.Select(
             step => new DomainSwaps.Update(step.Name, step.Before?.Spec.Labels, step.Wanted.Labels))]);
-        foreach (var (index, planned) in space.Plan.Services.Index())
+        foreach (var (index, planned) in ns.Plan.Services.Index())
         {
             if (parked.TryGetValue(Steps.Services[index].Name, out var domains))
                 Add([ParkDomains(Steps.Services[index].Before!, domains)]);
             _services.Add(WriteService(planned, index));
             Add([_services[index]]);
         }
-        var backups = new BackupPolicyRequests(space);
+        var backups = new BackupPolicyRequests(ns);
         Add(backups.Writes([.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
         Add(backups.Removals());
         Add(Steps.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
@@ -116,9 +116,9 @@ internal sealed class StackRequests
         {
             Subject = $"namespace {body.Name}", Body = body,
             Lines = [$"{(_ns.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
-            Explain = refusal => _ns is { IsNew: false, Plan.Name: StackNames.Applied }
-                ? StackRequest.NeedsAdministrator(refusal)
-                : refusal,
+            MapError = error => _ns is { IsNew: false, Plan.Name: StackNames.Applied }
+                ? StackRequest.NeedsAdministrator(error)
+                : error,
         };
 
         Task SendAsync(CancellationToken ct) =>
@@ -130,7 +130,7 @@ internal sealed class StackRequests
         return new(Run, "create network", network.Name!, SendAsync)
         {
             Subject = $"network {network.Name}", Body = network, Lines = [$"Creating network {network.Name}"],
-            Place = _ns.Plan.Networks.First(planned => planned.Name == network.Name).Place,
+            Location = _ns.Plan.Networks.First(planned => planned.Name == network.Name).Location,
             Tolerates = CommonNetworks.IsMarked(network.Labels) ? IsCreatedConcurrently : null,
         };
 
@@ -150,12 +150,12 @@ internal sealed class StackRequests
         }
     }
 
-    private StackRequest WriteName(ServiceNameStep step, ComposePlace place)
+    private StackRequest WriteName(ServiceNameStep step, SourceLocation location)
     {
         var (wanted, before) = step;
         return new(Run, before is null ? "create service-name" : "update service-name", wanted.Name!, SendAsync)
         {
-            Subject = $"service name {wanted.Name}", Body = wanted, Place = place,
+            Subject = $"service name {wanted.Name}", Body = wanted, Location = location,
             After = [.. Earlier("create network", [wanted.Network])],
             Lines = [$"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}"],
         };
@@ -171,7 +171,7 @@ internal sealed class StackRequests
             yield return new(Run, "bind paths", _ns.Plan.Name, PreparePathsAsync)
             {
                 Subject = "bind mounts", Body = body,
-                Tolerates = refusal => PathClient.IsUnsupported(refusal) || refusal.Status == 403
+                Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
                     || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
             };
     }
@@ -217,7 +217,7 @@ internal sealed class StackRequests
         return new(Run, step.Before is null ? "create service" : "update service", step.Name, SendAsync)
         {
             Lines = [line], RegistryAuth = step.RegistryAuth,
-            Subject = StackConflicts.SubjectOf(planned), Place = planned.Place, Body = spec, IsForced = step.IsForced,
+            Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec, IsForced = step.IsForced,
             Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
             After = [.. updates, .. Prerequisites(step)],
         };

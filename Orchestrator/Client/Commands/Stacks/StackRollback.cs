@@ -54,13 +54,13 @@ internal static class StackRollback
         Invocation run, string stack, StackRollbackDto rollback, TimeSpan? timeout, CancellationToken ct)
     {
         Announce(run, stack, rollback);
-        var isLate = rollback.Changes.ToLookup(change => change.Deferred && !run.IsOn("--detach"));
-        foreach (var change in isLate[false])
+        var isDeferred = rollback.Changes.ToLookup(change => change.Deferred && !run.IsOn("--detach"));
+        foreach (var change in isDeferred[false])
             run.Out.WriteLine(LineOf(change));
         ServiceUpdateCalls.Warn(run, rollback.Warnings);
         StackDeployment.AnnounceDeferred(run, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
         var exitCode = await WaitAsync(run, stack, rollback, timeout, ct);
-        foreach (var change in exitCode == ExitCode.Ok ? isLate[true] : [])
+        foreach (var change in exitCode == ExitCode.Ok ? isDeferred[true] : [])
             run.Out.WriteLine(LineOf(change));
         return exitCode;
     }
@@ -69,16 +69,16 @@ internal static class StackRollback
     private static async Task<int> RunStepwiseAsync(
         Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {
-        var late = await FindLateRemovalsAsync(run, stack, plan, ct);
-        LateRemovals.Announce(run, late.Select(change => change.Name));
+        var deferred = await FindDeferredAsync(run, stack, plan, ct);
+        LateRemovals.Announce(run, deferred.Select(change => change.Name));
         if (plan.Changes.Count > 0)
             await run.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
         Announce(run, stack, plan);
-        await SendAsync(run, stack, plan with { Changes = [.. plan.Changes.Except(late)] }, ct);
+        await SendAsync(run, stack, plan with { Changes = [.. plan.Changes.Except(deferred)] }, ct);
         var exitCode = await WaitAsync(run, stack, plan, timeout, ct);
         if (exitCode != ExitCode.Ok)
             return exitCode;
-        await SendAsync(run, stack, plan with { Changes = late }, ct);
+        await SendAsync(run, stack, plan with { Changes = deferred }, ct);
         // Until then, repeating the command continues this rollback instead of undoing it.
         await run.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
         return exitCode;
@@ -87,9 +87,9 @@ internal static class StackRollback
     private static void Announce(Invocation run, string stack, StackRollbackDto plan)
     {
         if (plan.Changes.Count == 0)
-            run.Error.WriteLine($"The stack already matches revision {Invariantly.Text(plan.Revision)}.");
+            run.Error.WriteLine($"The stack already matches revision {Numbers.Text(plan.Revision)}.");
         else
-            run.Out.WriteLine($"Rolling back stack {stack} to revision {Invariantly.Text(plan.Revision)}");
+            run.Out.WriteLine($"Rolling back stack {stack} to revision {Numbers.Text(plan.Revision)}");
     }
 
     private static async Task<int> WaitAsync(
@@ -114,7 +114,7 @@ internal static class StackRollback
         return $"{verb} {change.Kind.Replace('-', ' ')} {change.Name}";
     }
 
-    private static async Task<List<StackChangeDto>> FindLateRemovalsAsync(
+    private static async Task<List<StackChangeDto>> FindDeferredAsync(
         Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
     {
         var removals = plan.Changes.Reverse().TakeWhile(change => change.Action == StackChangeDto.Remove)

@@ -37,7 +37,7 @@ internal sealed record StackState
     public static async Task<StackState> ReadAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
         var named = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
-        var isRecent = !plan.ServiceNames.IsEmpty
+        var usesPodsOrNames = !plan.ServiceNames.IsEmpty
             || plan.Services.Any(service => service.Spec.TaskTemplate?.Pod?.Containers is [_, ..]);
         var state = new StackState
         {
@@ -45,7 +45,7 @@ internal sealed record StackState
             Networks = await run.Api.ListNetworksAsync(null, ct),
             Secrets = await FilesAsync(run, TaskFileClient.Secret, plan.Secrets, ct),
             Configs = await FilesAsync(run, TaskFileClient.Config, plan.Configs, ct),
-            Names = isRecent ? await RequireNamesAsync(run, ct) : prunes ? await AnyNamesAsync(run, null, ct) : [],
+            Names = usesPodsOrNames ? await RequireNamesAsync(run, ct) : prunes ? await TryListNamesAsync(run, null, ct) : [],
         };
         state = await state.CompareSecretsAsync(run, plan, ct);
         var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0
@@ -77,19 +77,19 @@ internal sealed record StackState
         this with { ChangedSecrets = await ChangedSecretsAsync(run, plan.Secrets, Secrets, ct) };
 
     /// <summary>None before version 0.3, which has no service names.</summary>
-    public static async Task<IReadOnlyList<ServiceNameDto>> AnyNamesAsync(
+    public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
         Invocation run, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
         () => run.Api.ListVisibleServiceNamesAsync(filters, ct),
         e => LegacyErrors.IsUnknownRoute(e, run.Address)) ?? [];
 
-    public static CliException TooOld(Invocation run) => new(
+    public static CliException DaemonTooOld(Invocation run) => new(
         ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {run.Address}",
         "Upgrade swarmnet on all nodes.");
 
     /// <summary>Versions before 0.3 lack this route, and would also ignore the pod of a service.</summary>
     private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation run, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => run.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
-        ?? throw TooOld(run);
+        ?? throw DaemonTooOld(run);
 
     private static async Task<IReadOnlyList<TaskFileDto>> FilesAsync(
         Invocation run, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
@@ -98,19 +98,19 @@ internal sealed record StackState
     private static async Task<IReadOnlySet<string>> ChangedSecretsAsync(
         Invocation run, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
     {
-        var other = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
+        var changed = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
         foreach (var file in planned)
             if (file.Request is { } wanted && secrets.FirstOrDefault(item => item.Spec.Name == file.Name) is { } secret
-                && !await HasAsync(run, secret, wanted, ct))
-                other.Add(file.Name);
-        return other.ToImmutable();
+                && !await HasDataAsync(run, secret, wanted, ct))
+                changed.Add(file.Name);
+        return changed.ToImmutable();
     }
 
     /// <summary>
     /// Compares a secret's data, which the API never returns. An update with unchanged labels is a no-op, and is
     /// rejected if the data differs.
     /// </summary>
-    public static async Task<bool> HasAsync(
+    public static async Task<bool> HasDataAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
         if ((wanted.Driver ?? secret.Spec.Driver) is not null)

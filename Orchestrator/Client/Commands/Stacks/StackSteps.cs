@@ -66,7 +66,7 @@ internal sealed record StackSteps
         && RemovedConfigs.IsEmpty && Backups.IsEmpty && RemovedBackups.IsEmpty;
 
     /// <param name="prunes">also remove the objects that are no longer in the files</param>
-    public static StackSteps Between(StackPlan plan, StackState state, bool prunes)
+    public static StackSteps Diff(StackPlan plan, StackState state, bool prunes)
     {
         var existing = state.Services.Where(service => StackNames.Of(service) == plan.Name)
             .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
@@ -77,7 +77,7 @@ internal sealed record StackSteps
             Networks =
             [
                 .. plan.Networks.Where(network => network.Request is { } request && !networks.Contains(request.Name!))
-                    .Select(network => network.IsCommon ? CommonNetworks.Marked(network.Request!) : network.Request!),
+                    .Select(network => network.IsShared ? CommonNetworks.Marked(network.Request!) : network.Request!),
             ],
             Secrets = Files(plan.Secrets, state.Secrets, (_, file) => !state.ChangedSecrets.Contains(file.Name!)),
             Configs = Files(plan.Configs, state.Configs, (before, file) =>
@@ -95,7 +95,7 @@ internal sealed record StackSteps
             Backups =
             [
                 .. plan.Backups.Select(backup => new BackupPolicyStep(
-                        backup.Policy, policies.GetValueOrDefault(backup.Policy.Volume), backup.Place))
+                        backup.Policy, policies.GetValueOrDefault(backup.Policy.Volume), backup.Location))
                     .Where(step => step.IsChange),
             ],
             UndeclaredBackups = Undeclared(plan, state),
@@ -105,11 +105,11 @@ internal sealed record StackSteps
             NewFolders = plan.LocalFolders.RemoveAll(folder =>
                 state.Services.Any(service => service.Spec.Mounts().Any(mount => mount.Source == folder))),
         };
-        return prunes ? steps.Pruning(plan, state) : steps;
+        return prunes ? steps.WithPruning(plan, state) : steps;
     }
 
     /// <summary>Also removes everything of the stack that the plan does not have.</summary>
-    public StackSteps Pruning(StackPlan plan, StackState state)
+    public StackSteps WithPruning(StackPlan plan, StackState state)
     {
         // As in Docker Compose, the services of a disabled profile are not orphans.
         var services = plan.Services.Select(service => service.Spec.Name).Concat(plan.DisabledServices)
@@ -118,8 +118,8 @@ internal sealed record StackSteps
         return this with
         {
             Removed =
-                [.. state.Services.Where(x => IsOfStack(x.Spec.Labels) && !services.Contains(x.Spec.Name))],
-            RemovedNames = [.. state.Names.Where(x => IsOfStack(x.Spec.Labels) && !names.Contains(x.Spec.Name))],
+                [.. state.Services.Where(x => IsInStack(x.Spec.Labels) && !services.Contains(x.Spec.Name))],
+            RemovedNames = [.. state.Names.Where(x => IsInStack(x.Spec.Labels) && !names.Contains(x.Spec.Name))],
             RemovedSecrets = Dropped(plan.Secrets, state.Secrets),
             RemovedConfigs = Dropped(plan.Configs, state.Configs),
             RemovedBackups = Undeclared(plan, state),
@@ -127,12 +127,12 @@ internal sealed record StackSteps
         };
 
         // A Compose stack may have had this name before "apply" existed.
-        bool IsOfStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
+        bool IsInStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
             && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
         ImmutableArray<TaskFileDto> Dropped(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
         [
-            .. existing.Where(file => plan.IsFromManifests && IsOfStack(file.Spec.Labels)
+            .. existing.Where(file => plan.IsFromManifests && IsInStack(file.Spec.Labels)
                     && StackNames.OriginOf(file.Spec.Labels) is not null)
                 .ExceptBy(planned.Select(file => file.Name), file => file.Spec.Name)
                 .OrderBy(file => file.Spec.Name, StringComparer.Ordinal),
@@ -191,7 +191,7 @@ internal sealed record StackSteps
     private static ServiceStep Step(PlannedService planned, ServiceDto? before, bool keepsScale)
     {
         var wanted = planned.Spec;
-        var present = Math.Max(before?.Spec.Mode?.Replicated?.Replicas ?? 1, planned.MinReplicas ?? 0);
+        var replicas = Math.Max(before?.Spec.Mode?.Replicated?.Replicas ?? 1, planned.MinReplicas ?? 0);
         var spec = wanted with
         {
             Mode = wanted.Mode switch
@@ -199,7 +199,7 @@ internal sealed record StackSteps
                 // The managers keep the count, which may change before this spec arrives.
                 { Replicated: not null } when before is not null && AutoscaledService.PolicyOf(wanted) is not null =>
                     new() { Replicated = new() },
-                { Replicated.Replicas: null } when keepsScale => new() { Replicated = new() { Replicas = present } },
+                { Replicated.Replicas: null } when keepsScale => new() { Replicated = new() { Replicas = replicas } },
                 var mode => mode,
             },
             TaskTemplate = wanted.TaskTemplate! with
@@ -252,7 +252,7 @@ internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
     public PlacementPlanDto? Placement { get; init; }
 
     /// <summary>A preview error before version 0.4, which other changes of the stack may resolve.</summary>
-    public string? InTheWay { get; init; }
+    public string? PreviewError { get; init; }
 
     public IReadOnlyList<string> Warnings { get; init; } = [];
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal sealed class StepwiseDeployment(
     IReadOnlyList<NamespaceStep> steps, IReadOnlyList<StackRequest> requests, bool isOrdered, DeploymentLog log)
 {
-    private readonly List<StackRequest> _late = [];
+    private readonly List<StackRequest> _deferred = [];
     private readonly HashSet<NamespaceStep> _begun = [];
 
     public static void WarnOfSize(Invocation run) => run.Error.WriteLine(
@@ -19,60 +19,60 @@ internal sealed class StepwiseDeployment(
     public async Task SendAsync(bool waits, CancellationToken ct)
     {
         if (waits)
-            _late.AddRange(steps.SelectMany(LateRemovalsOf));
-        var first = requests.Except(_late).ToList();
+            _deferred.AddRange(steps.SelectMany(DeferredRemovalsOf));
+        var first = requests.Except(_deferred).ToList();
         if (isOrdered)
             foreach (var request in first)
                 await SendAsync(request, ct);
         else
             await LegacyDeployment.SendAsync(first, request => SendAsync(request, ct));
-        if (_late.TrueForAll(IsFileRemoval))
+        if (_deferred.TrueForAll(IsFileRemoval))
             await RecordAsync(ct);
     }
 
     /// <summary>Sends the removals that had to wait for the services.</summary>
     public async Task FinishAsync(CancellationToken ct)
     {
-        foreach (var request in _late)
+        foreach (var request in _deferred)
         {
             await request.SendAsync(ct);
             log.Write(request);
         }
-        if (!_late.TrueForAll(IsFileRemoval))
+        if (!_deferred.TrueForAll(IsFileRemoval))
             await RecordAsync(ct);
     }
 
     private static bool IsFileRemoval(StackRequest request) => request.Phase == DeploymentPhases.Finish;
 
     /// <summary>An update keeps the secrets and configs that it would fall back to until it has completed.</summary>
-    private List<StackRequest> LateRemovalsOf(NamespaceStep space)
+    private List<StackRequest> DeferredRemovalsOf(NamespaceStep ns)
     {
-        var services = space.Steps.Services;
-        if (space.Plan.IsFromManifests)
-            return [.. requests.Where(x => !services.IsEmpty && IsFileRemoval(x) && log.SpaceOf(x) == space)];
+        var services = ns.Steps.Services;
+        if (ns.Plan.IsFromManifests)
+            return [.. requests.Where(x => !services.IsEmpty && IsFileRemoval(x) && log.NamespaceOf(x) == ns)];
         if (!isOrdered || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
             return [];
         var names = LateRemovals.Choose(
-            space.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
+            ns.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
             [.. services.Select(step => step.Wanted)]);
         // A removal that precedes a change releases something for it.
-        var late = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
+        var deferred = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
             .Where(request => names.Contains(request.Name)).Reverse().ToList();
-        LateRemovals.Announce(space.Run, late.Select(request => request.Name));
-        return late;
+        LateRemovals.Announce(ns.Run, deferred.Select(request => request.Name));
+        return deferred;
     }
 
     private async Task RecordAsync(CancellationToken ct)
     {
-        foreach (var space in steps)
-            await StackRecording.FinishAsync(space.Run, space.Plan.Name, ct);
+        foreach (var ns in steps)
+            await StackRecording.FinishAsync(ns.Run, ns.Plan.Name, ct);
     }
 
     private async Task SendAsync(StackRequest request, CancellationToken ct)
     {
-        if (log.SpaceOf(request) is { } space && _begun.Add(space) && !space.Steps.IsEmpty)
+        if (log.NamespaceOf(request) is { } ns && _begun.Add(ns) && !ns.Steps.IsEmpty)
             await StackRecording.BeginAsync(
-                space.Run, space.Plan.Name, steps.Except([space]).Select(other => other.Name), ct);
+                ns.Run, ns.Plan.Name, steps.Except([ns]).Select(other => other.Name), ct);
         await request.SendAsync(ct);
         log.Write(request);
     }

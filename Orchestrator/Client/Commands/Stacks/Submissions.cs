@@ -8,7 +8,7 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
 {
     private const int MaxPlans = 20;
 
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     private TimeSpan _waited;
 
@@ -35,16 +35,16 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
     {
         var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());
         T result = default!;
-        CliException? obstacle = null, refusal = null;
-        var isDone = await new Poller(clock, Period, run.Error.WriteLine) { Limit = TimeLeft }.UntilAsync(TryAsync, ct);
+        CliException? lastError = null, fatalError = null;
+        var isDone = await new Poller(clock, RetryInterval, run.Error.WriteLine) { Limit = TimeLeft }.UntilAsync(TryAsync, ct);
         _waited += TimeSpan.FromSeconds((long)clock.GetElapsedTime(start).TotalSeconds);
-        if (refusal is not null)
-            throw refusal;
+        if (fatalError is not null)
+            throw fatalError;
         if (isDone)
             return result;
-        throw obstacle!.IsTransient
-            ? obstacle
-            : new CliException(ExitCode.NotConverged, $"nothing was changed within the timeout: {obstacle.Message}");
+        throw lastError!.IsTransient
+            ? lastError
+            : new CliException(ExitCode.NotConverged, $"nothing was changed within the timeout: {lastError.Message}");
 
         async Task<bool> TryAsync()
         {
@@ -54,20 +54,20 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
             }
             catch (CliException e) when (e.Code == ErrorCodes.OneShotRunning)
             {
-                if (obstacle?.Message != e.Message)
+                if (lastError?.Message != e.Message)
                     run.Error.WriteLine($"Warning: {e.Message}");
-                obstacle = e;
+                lastError = e;
                 return false;
             }
             catch (CliException e) when (e is { IsTransient: true } and
                 ({ Status: null } or { Code: ErrorCodes.NoLeader or ErrorCodes.Unavailable }))
             {
-                obstacle = e;
+                lastError = e;
                 throw;
             }
             catch (CliException e)
             {
-                refusal = e;
+                fatalError = e;
             }
             return true;
         }

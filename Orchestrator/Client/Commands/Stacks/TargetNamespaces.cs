@@ -20,12 +20,12 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
         }
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
         {
-            throw StackState.TooOld(run); // versions before 0.3 have no namespaces
+            throw StackState.DaemonTooOld(run); // versions before 0.3 have no namespaces
         }
     }
 
     public static async Task<string> CurrentAsync(Invocation run, CancellationToken ct) => run.Address.Namespace
-        ?? ((await run.Api.GetIdentityAsync(null, null, null, ct)).Namespace is { Length: > 0 } own ? own : Default);
+        ?? ((await run.Api.GetIdentityAsync(null, null, null, ct)).Namespace is { Length: > 0 } name ? name : Default);
 
     public bool Exists(string name) => known.Any(ns => ns.Name == name);
 
@@ -52,8 +52,8 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
             Tasks = Changed(quota?.Tasks, stored.Tasks),
             Ports = Changed(quota?.Ports, stored.Ports),
         };
-        if (StackConflicts.Rebound(steps).ToList() is [_, ..] rebound)
-            throw In(name).Hints.Apply(StackConflicts.OtherData(rebound));
+        if (StackConflicts.StorageChanges(steps).ToList() is [_, ..] remounted)
+            throw In(name).Hints.Apply(StackConflicts.StorageChangeError(remounted));
         steps = await StackPreview.CheckAsync(In(Exists(name) ? name : Default), plan, state, steps, ct);
         return new NamespaceStep(In(name), plan, steps)
         {

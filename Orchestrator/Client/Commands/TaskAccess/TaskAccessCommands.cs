@@ -42,5 +42,5 @@ internal static class TaskAccessCommands
 
     /// <summary>Messages can hold file names that the task chose, which must not control the terminal.</summary>
     public static string Printable(string text) =>
-        string.Concat(text.TrimEnd('\n').Select(letter => char.IsControl(letter) ? '?' : letter));
+        string.Concat(text.TrimEnd('\n').Select(c => char.IsControl(c) ? '?' : c));
 }

@@ -35,10 +35,10 @@ internal static class TaskRows
         if (!isTable)
             return;
         run.Out.Flush();
-        foreach (var same in rows.Where(row => !row.Previous && row.Task.Status.Notice is not null)
+        foreach (var group in rows.Where(row => !row.Previous && row.Task.Status.Notice is not null)
             .GroupBy(row => row.Task.Status.Notice))
             run.Error.WriteLine(
-                $"Note: {same.First().Name}{(same.Count() > 1 ? $" and {same.Count() - 1} more" : "")}: {same.Key}");
+                $"Note: {group.First().Name}{(group.Count() > 1 ? $" and {group.Count() - 1} more" : "")}: {group.Key}");
     }
 
     /// <param name="indent">mark earlier tasks of a slot, which only makes sense under the newest</param>

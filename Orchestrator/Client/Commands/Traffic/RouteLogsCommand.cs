@@ -84,5 +84,5 @@ internal static class RouteLogsCommand
     private static bool IsUnsafe(char c) => char.GetUnicodeCategory(c) is UnicodeCategory.Control
         or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
 
-    private static string ParseTail(string text) => text == All ? All : Invariantly.Text(Invocation.ParseCount(text));
+    private static string ParseTail(string text) => text == All ? All : Numbers.Text(Invocation.ParseCount(text));
 }

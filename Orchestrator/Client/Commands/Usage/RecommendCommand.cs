@@ -80,14 +80,14 @@ internal static class RecommendCommand
             Add("cpu", amounts => amounts.NanoCpus, Amounts.OfCpus);
             Add("memory", amounts => amounts.MemoryBytes, Amounts.OfBytes);
 
-            void Add(string resource, Func<AmountsDto, long> of, Func<long, string> text)
+            void Add(string resource, Func<AmountsDto, long> read, Func<long, string> text)
             {
                 var (now, next, hasData) = (rec.Current, rec.Proposed ?? rec.Current, rec.ObservedSeconds > 0);
                 table.Add(
                     rec.Name, DurationOf(rec.ObservedSeconds), resource,
-                    hasData ? text(of(rec.Typical)) : "--", hasData ? text(of(rec.Peak)) : "--",
-                    Change(of(now.Reservations), of(next.Reservations), text),
-                    Change(of(now.Limits), of(next.Limits), text));
+                    hasData ? text(read(rec.Typical)) : "--", hasData ? text(read(rec.Peak)) : "--",
+                    Change(read(now.Reservations), read(next.Reservations), text),
+                    Change(read(now.Limits), read(next.Limits), text));
             }
         }
         table.WriteTo(output);
@@ -99,7 +99,7 @@ internal static class RecommendCommand
     }
 
     private static IEnumerable<string> NotesOf(RecommendationDto rec) =>
-        rec is { Proposed: not null, Obstacle: { } why } ? rec.Notes.Append($"Cannot be applied: {why}.") : rec.Notes;
+        rec is { Proposed: not null, Obstacle: { } reason } ? rec.Notes.Append($"Cannot be applied: {reason}.") : rec.Notes;
 
     private static string DurationOf(long seconds) => seconds switch
     {
@@ -117,8 +117,8 @@ internal static class RecommendCommand
     {
         await run.Out.FlushAsync(ct);
         foreach (var rec in proposals.Where(rec => rec.Proposed != rec.Current))
-            if (rec.Obstacle is { } why)
-                throw new CliException(ExitCode.Failed, $"no service was updated: for {rec.Name}, {why}");
+            if (rec.Obstacle is { } reason)
+                throw new CliException(ExitCode.Failed, $"no service was updated: for {rec.Name}, {reason}");
             else if (rec.Provisional && !run.IsOn("--force"))
                 throw new CliException(
                     ExitCode.Failed, $"no service was updated: {rec.Name} has less than a day of data", null,

@@ -52,7 +52,7 @@ internal static class TopCommand
         var subject = SubjectOf(run);
         if (subject == Containers)
             await run.Api.RequirePodsAsync($"top {Containers}", ct);
-        var live = run.Context is { OutIsTerminal: true, IsDumb: false } && !run.IsOn("--no-stream");
+        var live = run.Context is { OutIsTerminal: true, IsDumbTerminal: false } && !run.IsOn("--no-stream");
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
         var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
         var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(run, ct) : NamespaceView.Only(run));
@@ -162,7 +162,7 @@ internal static class TopCommand
     [
         new("Name", subject[..^1].ToUpperInvariant(), row => row.Name),
         new("Node", "NODE", row => row.Node),
-        new("Tasks", "TASKS", row => Invariantly.Text((ulong)row.Tasks)),
+        new("Tasks", "TASKS", row => Numbers.Text((ulong)row.Tasks)),
         new("CPUPerc", "CPU %", row => row.Cpu),
         new("CPUBounds", "RESERVED / LIMIT", row => $"{row.CpuReserved} / {row.CpuLimit}"),
         new("CPUReserved", "CPU RESERVED", row => row.CpuReserved),

@@ -35,7 +35,7 @@ internal static class UsageHistoryClient
         try
         {
             return await api.GetAsync(
-                ApiQuery.With(path, ("period", period is { } seconds ? Invariantly.Text(seconds) : null)), type, ct);
+                ApiQuery.With(path, ("period", period is { } seconds ? Numbers.Text(seconds) : null)), type, ct);
         }
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e)) // before version 0.3
         {

@@ -80,7 +80,7 @@ internal sealed class MoveWatcher(Invocation run)
     private void Show(IReadOnlyList<VolumeMoveDto> moves, int queued = 0)
     {
         _shown = moves;
-        var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumb: false };
+        var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
         var width = isTerminal ? Math.Max(run.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
         var lines = moves.Select(move => (isTerminal ? BarOf(move) : "") + Describe(move))
             .Concat(queued > 0 ? [$"volumes waiting to move: {queued}"] : []);

@@ -126,13 +126,13 @@ internal static class VolumeChanges
         var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {
-            var left = (await VolumeCalls.CopiesAsync(run.Api, name, ct)).Where(copy => targets.Contains(copy.Id))
+            var remaining = (await VolumeCalls.CopiesAsync(run.Api, name, ct)).Where(copy => targets.Contains(copy.Id))
                 .ToList();
-            if (left.Find(copy => copy.State != VolumeCopyDto.Removing) is { } kept)
+            if (remaining.Find(copy => copy.State != VolumeCopyDto.Removing) is { } kept)
                 throw new CliException(ExitCode.Failed, kept.Warning ?? $"volume {name} was not removed", null, null);
-            if (left.Find(copy => copy.NodeState != "down") is not { } pending)
+            if (remaining.Find(copy => copy.NodeState != "down") is not { } pending)
             {
-                left.ForEach(copy => run.Error.WriteLine(
+                remaining.ForEach(copy => run.Error.WriteLine(
                     $"Warning: node {copy.Node} is down. It will delete volume {name} when it returns."));
                 run.Out.WriteLine(name);
                 return true;

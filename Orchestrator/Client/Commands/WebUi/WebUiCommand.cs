@@ -85,5 +85,5 @@ internal static class WebUiCommand
     /// <returns>the port to forward if the user is in an SSH session and the URL is loopback; otherwise null</returns>
     private static string? PortToForward(Invocation run, string address) =>
         !string.IsNullOrEmpty(run.Context.Variable("SSH_CONNECTION"))
-            && new Uri(address) is { IsLoopback: true } uri ? Invariantly.Text((ulong)uri.Port) : null;
+            && new Uri(address) is { IsLoopback: true } uri ? Numbers.Text((ulong)uri.Port) : null;
 }

@@ -90,7 +90,7 @@ internal static class EventWebhookCreate
             return null;
         try
         {
-            return SavedText.Decode(run.Context.ReadFile(file)).Trim() is { Length: > 0 } text
+            return TextFile.Decode(run.Context.ReadFile(file)).Trim() is { Length: > 0 } text
                 ? text
                 : throw new FormatException("the file is empty");
         }

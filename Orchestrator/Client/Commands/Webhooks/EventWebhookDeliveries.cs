@@ -53,14 +53,14 @@ internal static class EventWebhookDeliveries
     private static async Task<int> RedeliverAsync(Invocation run, CancellationToken ct)
     {
         var (name, from) = (run.Arguments[0], run.Text("--from"));
-        var place = run.Arguments.Count > 1 ? run.Arguments[1] : null;
-        if (place is null == from is null)
+        var cursor = run.Arguments.Count > 1 ? run.Arguments[1] : null;
+        if (cursor is null == from is null)
             throw CliException.Usage(
                 "specify either CURSOR or --from", "in \"swarmnet webhook redeliver\"",
                 $"One event: swarmnet webhook redeliver {name} CURSOR. To include all later events: --from CURSOR.\n"
                 + $"Cursors are in the PLACE column of: swarmnet webhook deliveries {name}");
         await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, (id, token) =>
-            run.Api.RedeliverEventsAsync(id, place, from, token), ct);
+            run.Api.RedeliverEventsAsync(id, cursor, from, token), ct);
         run.Out.WriteLine(name);
         return ExitCode.Ok;
     }

@@ -6,12 +6,12 @@ namespace Orchestrator.Client.Kubernetes.Schema;
 
 /// <summary>A value of a manifest, which may be absent. Its type was checked by <see cref="SchemaCheck"/>.</summary>
 /// <param name="owner">the kind and name of the object</param>
-/// <param name="place">the source location of the value, or of the nearest parent that exists</param>
-internal sealed class Field(YamlValue? value, ComposePlace place, string owner, string path, ManifestProblems problems)
+/// <param name="location">the source location of the value, or of the nearest parent that exists</param>
+internal sealed class Field(YamlValue? value, SourceLocation location, string owner, string path, ManifestProblems problems)
 {
     public YamlValue? Value => value;
 
-    public ComposePlace Place => place;
+    public SourceLocation Location => location;
 
     public bool Exists => value is { IsNull: false };
 
@@ -22,11 +22,11 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
 
     public bool? Flag => Text is { } text ? PlainScalars.ParseBool(text) : null;
 
-    public bool IsOn => Flag == true;
+    public bool IsTrue => Flag == true;
 
     public Field[] Items => value is YamlList list
         ? [.. list.Items.Index().Where(item => !item.Item.IsNull)
-            .Select(item => new Field(item.Item, item.Item.Place, owner, $"{path}[{item.Index}]", problems))]
+            .Select(item => new Field(item.Item, item.Item.Location, owner, $"{path}[{item.Index}]", problems))]
         : [];
 
     public string[] Texts => [.. Items.Select(item => item.Text ?? "")];
@@ -51,7 +51,7 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
     }
 
     public static Field Of(Manifest manifest, ManifestProblems problems) =>
-        new(manifest.Body, manifest.Place, $"{Shown.Short(manifest.Kind)} {Shown.Short(manifest.Name)}", "", problems);
+        new(manifest.Body, manifest.Location, $"{Excerpt.Of(manifest.Kind)} {Excerpt.Of(manifest.Name)}", "", problems);
 
     /// <summary>YAML 1.1, as Kubernetes reads it: a leading zero means octal.</summary>
     public static long? ParseNumber(string text) => text switch
@@ -63,11 +63,11 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
     };
 
     /// <summary>Wraps a substring of this value, so that its problems are reported at this field.</summary>
-    public Field WithText(string text) => new(new YamlText(text, true, place), place, owner, path, problems);
+    public Field WithText(string text) => new(new YamlText(text, true, location), location, owner, path, problems);
 
-    public void Error(string text) => problems.Error(place, Subject, text);
+    public void Error(string text) => problems.Error(location, Subject, text);
 
-    public void Warn(string text) => problems.Warn(place, Subject, text);
+    public void Warn(string text) => problems.Warn(location, Subject, text);
 
     /// <summary>Warns that the value is not translated, so that its fields need no warnings.</summary>
     public void Skip(string text)
@@ -81,6 +81,6 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
     private static long? ParseOctal(string text) =>
         text.Length < 20 && text.All(c => c is >= '0' and <= '7') ? Convert.ToInt64(text, 8) : null;
 
-    private Field Child(string key, YamlEntry? entry) => new(entry?.Value, entry?.KeyPlace ?? place, owner,
-        path.Length == 0 ? Shown.Short(key) : $"{path}.{Shown.Short(key)}", problems);
+    private Field Child(string key, YamlEntry? entry) => new(entry?.Value, entry?.KeyLocation ?? location, owner,
+        path.Length == 0 ? Excerpt.Of(key) : $"{path}.{Excerpt.Of(key)}", problems);
 }

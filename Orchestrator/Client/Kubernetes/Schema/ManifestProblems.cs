@@ -20,16 +20,16 @@ internal sealed class ManifestProblems
 
     public bool WasSkipped(YamlValue value) => _skipped.Contains(value);
 
-    public void Error(ComposePlace place, string subject, string text) => _problems.Error(place, $"{subject}: {text}");
+    public void Error(SourceLocation location, string subject, string text) => _problems.Error(location, $"{subject}: {text}");
 
-    public void Warn(ComposePlace place, string subject, string text) => _problems.Warning(place, subject, text);
+    public void Warn(SourceLocation location, string subject, string text) => _problems.Warning(location, subject, text);
 
     /// <returns>the warnings</returns>
     /// <exception cref="ComposeException">there are errors</exception>
     public ImmutableArray<ComposeProblem> Finish(IEnumerable<ComposeProblem> earlier)
     {
         foreach (var warning in earlier)
-            _problems.Warning(warning.Place, warning.Text);
+            _problems.Warning(warning.Location, warning.Text);
         return HasErrors ? throw new ComposeException(_problems.All) : _problems.All;
     }
 }

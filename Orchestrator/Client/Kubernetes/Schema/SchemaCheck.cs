@@ -31,7 +31,7 @@ internal static class SchemaCheck
             if (Find(types, key) is not { } rule)
             {
                 var known = types.SelectMany(type => type.ByField.Keys).Order(StringComparer.Ordinal).ToArray();
-                field.Error("unknown field. " + (Suggestions.DidYouMean(Shown.Short(key), known)
+                field.Error("unknown field. " + (Suggestions.DidYouMean(Excerpt.Of(key), known)
                     ?? $"Check its indentation; the fields here are {string.Join(", ", known)}"));
             }
             else if (rule.Support == FieldSupport.Translated)
@@ -78,7 +78,7 @@ internal static class SchemaCheck
         else if (Expected(field, type) is { } expected)
         {
             // A string may be a secret, so only invalid enumeration values, booleans and numbers are quoted.
-            field.Error($"expected {expected}" + (field.Text is { } text ? $", not \"{Shown.Short(text)}\"" : ""));
+            field.Error($"expected {expected}" + (field.Text is { } text ? $", not \"{Excerpt.Of(text)}\"" : ""));
         }
     }
 

@@ -24,7 +24,7 @@ internal static class AllowLists
             if (selected.Length == 0 && set.IsIncremental)
                 policy.Root.Skip("selects no workload yet");
             else if (selected.Length == 0)
-                set.Unresolved(spec["podSelector"], "selects no workload");
+                set.ReportUnresolved(spec["podSelector"], "selects no workload");
             foreach (var workload in selected)
                 if (!policies.TryAdd(workload, [policy]))
                     policies[workload].Add(policy);
@@ -73,8 +73,8 @@ internal static class AllowLists
         var pods = LabelSelector.Of(peer["podSelector"]);
         if (peer["namespaceSelector"].Exists)
         {
-            var own = set.Find("Namespace", set.Namespace)?.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
-            var labels = own.SetItem("kubernetes.io/metadata.name", set.Namespace);
+            var nsLabels = set.Find("Namespace", set.Namespace)?.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
+            var labels = nsLabels.SetItem("kubernetes.io/metadata.name", set.Namespace);
             if (!LabelSelector.Of(peer["namespaceSelector"]).Matches(labels))
             {
                 peer["namespaceSelector"].Warn("allows nobody: other namespaces have their own networks");

@@ -32,12 +32,12 @@ internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
             return;
         }
         var problems = new ProblemList();
-        var section = new Section(new YamlMap(entries, annotations.Place), Name, problems);
+        var section = new Section(new YamlMap(entries, annotations.Location), Name, problems);
         var policy = new BackupSection(section, key => SecretOf(annotations[Prefix + key]), pem => pem)
             .Read(set.Prefixed(volume), set.Stack);
         foreach (var problem in problems.All)
             annotations.Error(problem.Text);
-        _planned[policy.Volume] = new(policy, annotations.Place, owner.Origin);
+        _planned[policy.Volume] = new(policy, annotations.Location, owner.Origin);
     }
 
     private string SecretOf(Field reference)

@@ -50,7 +50,7 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
         else if (!IsName(prefix))
             source["prefix"].Error("is not a valid start of a variable name");
         else
-            foreach (var (key, file) in files.All(kind, selector["name"], selector["optional"].IsOn))
+            foreach (var (key, file) in files.All(kind, selector["name"], selector["optional"].IsTrue))
                 Define(prefix + key, new Variable(null, file));
     }
 
@@ -58,7 +58,7 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
     {
         var (name, from) = (variable["name"].Text!, variable["valueFrom"]);
         if (!IsName(name))
-            variable["name"].Error($"\"{Shown.Short(name)}\" is not a valid variable name");
+            variable["name"].Error($"\"{Excerpt.Of(name)}\" is not a valid variable name");
         else if (!from.Entries.Any())
             AddValue(name, variable["value"]);
         else if (variable["value"].Text is not null)
@@ -73,7 +73,7 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
 
     private void AddKey(string name, string kind, Field selector)
     {
-        if (files.Find(kind, selector["name"], selector["key"], selector["optional"].IsOn) is { } file)
+        if (files.Find(kind, selector["name"], selector["key"], selector["optional"].IsTrue) is { } file)
             Define(name, new Variable(null, file));
     }
 

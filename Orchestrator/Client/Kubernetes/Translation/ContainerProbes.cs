@@ -27,11 +27,11 @@ internal static class ContainerProbes
     }
 
     private static (long Delay, long Period, long Timeout, long Failures) Timing(Field probe) =>
-        (Or(probe["initialDelaySeconds"], 0), Or(probe["periodSeconds"], 10), Or(probe["timeoutSeconds"], 1),
-            Or(probe["failureThreshold"], 3));
+        (OrDefault(probe["initialDelaySeconds"], 0), OrDefault(probe["periodSeconds"], 10), OrDefault(probe["timeoutSeconds"], 1),
+            OrDefault(probe["failureThreshold"], 3));
 
     /// <summary>Kubernetes treats 0 as an absent value.</summary>
-    private static long Or(Field field, long fallback) => field.Number is > 0 and var number ? number : fallback;
+    private static long OrDefault(Field field, long fallback) => field.Number is > 0 and var number ? number : fallback;
 
     private static void Add(string name, Field probe, Field container, OptionSet options, long startPeriod)
     {
@@ -82,7 +82,7 @@ internal static class ContainerProbes
         var port = handler["port"];
         if (Workload.FindPort(port.Text!, container) is { } number)
             return PortNumbers.Checked(number, port);
-        port.Error($"the container has no port named {Shown.Short(port.Text!)}");
+        port.Error($"the container has no port named {Excerpt.Of(port.Text!)}");
         return 1;
     }
 }

@@ -47,14 +47,14 @@ internal static class ContainerResources
     {
         var scale = name == "cpu" ? Quantity.Nano : 1;
         var (request, limit) = (resources["requests"][name], resources["limits"][name]);
-        var most = Quantity.Of(limit, scale) ?? 0;
-        var least = Quantity.Of(request, scale) ?? most;
-        if (most > 0 && least > most)
+        var limitValue = Quantity.Of(limit, scale) ?? 0;
+        var requestValue = Quantity.Of(request, scale) ?? limitValue;
+        if (limitValue > 0 && requestValue > limitValue)
             request.Error($"{request.Text} is more than the limit of {limit.Text}");
         foreach (var amount in (Field[])[request, limit])
             if (name == "memory" && amount.Text is [.., 'm'] && Quantity.Parse(amount.Text) < MinReservedMemory)
                 amount.Error($"the unit m means thousandths of a byte: write {amount.Text[..^1]}Mi");
-        return (least, most);
+        return (requestValue, limitValue);
     }
 
     private static long AtLeast(long value, long min) => value == 0 ? 0 : Math.Max(value, min);

@@ -13,16 +13,16 @@ internal static class ContainerSecurity
         var (user, group) = (Inherited("runAsUser").Number, Inherited("runAsGroup").Number);
         if ((user ?? group) is not null)
             spec.User = group is null ? $"{user}" : user is null ? $"-:{group}" : $"{user}:{group}";
-        options.Switch(ContainerOptions.RunAsNonRoot, Inherited("runAsNonRoot"));
-        if (user == 0 && Inherited("runAsNonRoot").IsOn)
+        options.SetFlag(ContainerOptions.RunAsNonRoot, Inherited("runAsNonRoot"));
+        if (user == 0 && Inherited("runAsNonRoot").IsTrue)
             Inherited("runAsUser").Error("0 contradicts runAsNonRoot");
         if (pod["supplementalGroups"].Items is [_, ..] groups)
             spec.Groups = [.. groups.Select(gid => gid.Number!.Value.ToString(CultureInfo.InvariantCulture))];
-        spec.ReadOnly = context["readOnlyRootFilesystem"].IsOn;
+        spec.ReadOnly = context["readOnlyRootFilesystem"].IsTrue;
         spec.CapabilityAdd = Capabilities(context["capabilities"]["add"]);
         spec.CapabilityDrop = Capabilities(context["capabilities"]["drop"]);
-        options.Switch(ServiceOptions.Privileged, context["privileged"]);
-        if (context["privileged"].IsOn)
+        options.SetFlag(ServiceOptions.Privileged, context["privileged"]);
+        if (context["privileged"].IsTrue)
             context["privileged"].Warn("tasks run only on nodes whose daemon has --allow-host-access privileged");
         var privileges = new PrivilegesDto
         {
@@ -32,7 +32,7 @@ internal static class ContainerSecurity
             SeLinuxContext = SeLinux(Inherited("seLinuxOptions")),
         };
         // As in Kubernetes, a privileged container is not confined by any profile.
-        if (context["privileged"].IsOn)
+        if (context["privileged"].IsTrue)
         {
             (privileges.Seccomp, privileges.AppArmor, privileges.SeLinuxContext) = (null, null, null);
             options.Labels.Remove(ServiceOptions.AppArmorProfile.Label);

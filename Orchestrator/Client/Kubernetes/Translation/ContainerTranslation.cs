@@ -44,8 +44,8 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
             Command = container["command"].Texts is [_, ..] command ? command : null,
             Args = container["args"].Texts is [_, ..] args ? args : null,
             Dir = container["workingDir"].Text,
-            Tty = container["tty"].IsOn,
-            OpenStdin = container["stdin"].IsOn,
+            Tty = container["tty"].IsTrue,
+            OpenStdin = container["stdin"].IsTrue,
             StopSignal = container["lifecycle"]["stopSignal"].Text,
             Healthcheck = new HealthcheckDto { Test = ["NONE"] },
         };
@@ -62,7 +62,7 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
         spec.Mounts = volumes.Mount(container, references);
         spec.Secrets = references.Secrets.Count > 0 ? references.Secrets : null;
         spec.Configs = references.Configs.Count > 0 ? references.Configs : null;
-        options.Set(ServiceOptions.Pull, Pull(container), container);
+        options.Set(ServiceOptions.Pull, PullPolicy(container), container);
         ContainerSecurity.Apply(container["securityContext"], workload.Pod["securityContext"], spec, options);
         AddHostPorts(container);
         if (role != ContainerRole.Init)
@@ -76,7 +76,7 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
         return spec;
     }
 
-    private static string Pull(Field container)
+    private static string PullPolicy(Field container)
     {
         var name = container["image"].Text!.Split('/')[^1];
         var isLatest = !name.Contains(':') || name.EndsWith(":latest", StringComparison.Ordinal);

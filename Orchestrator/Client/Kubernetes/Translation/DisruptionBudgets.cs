@@ -18,8 +18,8 @@ internal static class DisruptionBudgets
                 budget.Root.Skip("has no effect: it selects no workload");
             var members = selected.Where(workload => !workload.IsJob).ToArray();
             var replicas = members.Sum(workload => workload.Replicas);
-            var limit = Quantity.Share(spec["maxUnavailable"], replicas, roundsUp: true)
-                ?? replicas - (Quantity.Share(spec["minAvailable"], replicas, roundsUp: true) ?? 0);
+            var limit = Quantity.IntOrPercent(spec["maxUnavailable"], replicas, roundsUp: true)
+                ?? replicas - (Quantity.IntOrPercent(spec["minAvailable"], replicas, roundsUp: true) ?? 0);
             var rule = spec["maxUnavailable"].Text is { } max
                 ? $"max={max}"
                 : $"min={spec["minAvailable"].Text ?? "0"}";

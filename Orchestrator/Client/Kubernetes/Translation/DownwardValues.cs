@@ -32,7 +32,7 @@ internal static class DownwardValues
         ["metadata.annotations[", var key, "]"] => TemplateText.Escape(workload.PodAnnotations[key].Text ?? ""),
         ["metadata.labels"] => Lines(workload.PodLabels),
         ["metadata.annotations"] => Lines(workload.PodAnnotations.Map),
-        _ => Refuse(path, $"{Shown.Short(path.Text)} is not a field of the downward API"),
+        _ => Refuse(path, $"{Excerpt.Of(path.Text)} is not a field of the downward API"),
     };
 
     private static string Lines(IEnumerable<KeyValuePair<string, string>> map) => TemplateText.Escape(

@@ -37,7 +37,7 @@ internal static class HookTranslation
         return hooks.ToImmutable();
     }
 
-    public static void WarnOfNamespaces(ObjectSet[] sets)
+    public static void WarnAboutNamespaces(ObjectSet[] sets)
     {
         if (sets.Count(set => set.Workloads.Count > 0) < 2)
             return;

@@ -46,7 +46,7 @@ internal static class IngressAnnotations
             var name = key.Replace(Nginx, "nginx/", StringComparison.Ordinal);
             if (key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal))
                 options.Set(key, annotation.Text ?? "", annotation);
-            else if (!TranslateLogin(name, annotation, annotations, options, files)
+            else if (!TranslateAuth(name, annotation, annotations, options, files)
                      && !TranslateTraffic(name, annotation, annotations, options))
                 ReportUnsupported(key, annotation);
         }
@@ -75,7 +75,7 @@ internal static class IngressAnnotations
     }
 
     /// <returns>false if the annotation or its value is not supported</returns>
-    private static bool TranslateLogin(string name, Field annotation, Field all, OptionSet options, KeyFiles files)
+    private static bool TranslateAuth(string name, Field annotation, Field all, OptionSet options, KeyFiles files)
     {
         var text = annotation.Text ?? "";
         switch (name)
@@ -106,7 +106,7 @@ internal static class IngressAnnotations
         }
     }
 
-    /// <inheritdoc cref="TranslateLogin"/>
+    /// <inheritdoc cref="TranslateAuth"/>
     private static bool TranslateTraffic(string name, Field annotation, Field all, OptionSet options)
     {
         var text = annotation.Text ?? "";
@@ -131,7 +131,7 @@ internal static class IngressAnnotations
                 if (annotation.Flag != false)
                     annotation.Error("is not supported: the gateway ends TLS. Use backend-protocol: HTTPS");
                 return true;
-            case "nginx/proxy-ssl-verify" when annotation.IsOn:
+            case "nginx/proxy-ssl-verify" when annotation.IsTrue:
                 annotation.Error("is not supported: the gateway does not verify the certificates of tasks");
                 return true;
             case "nginx/limit-rps" when annotation.Number > 0:

@@ -28,7 +28,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             else if (label == HttpOptions.RateLimit.Label)
                 other.Field.Warn($"the rate limit has no effect unless all routes to {workload.Source.Name} have it");
             else
-                other.Field.Error($"the annotations differ from those of the route at {first.Field.Place}, but all "
+                other.Field.Error($"the annotations differ from those of the route at {first.Field.Location}, but all "
                     + $"routes to {workload.Source.Kind} {workload.Source.Name} share the option {label}");
         }
         if (lines.Count == 0)

@@ -30,11 +30,11 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     {
         var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
         var (secure, hosts) = (new HashSet<Workload>(), new HashSet<string> { AnyHost });
-        var waiting = new Stack<IngressRoute>(routes.Where(route => route.HasTls));
-        while (waiting.TryPop(out var route))
+        var pending = new Stack<IngressRoute>(routes.Where(route => route.HasTls));
+        while (pending.TryPop(out var route))
             if (secure.Add(route.Backend))
-                foreach (var host in byBackend[route.Backend].Select(own => own.Host).Where(hosts.Add))
-                    byHost[host].ToList().ForEach(waiting.Push);
+                foreach (var host in byBackend[route.Backend].Select(other => other.Host).Where(hosts.Add))
+                    byHost[host].ToList().ForEach(pending.Push);
         return secure;
     }
 
@@ -96,7 +96,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         void AddRoute(string host, string prefix, bool isStripped, Field field, Field backend)
         {
             if (!IsLiteralRoute(host, prefix, ingress))
-                field.Error($"\"{Shown.Short(host + prefix)}\" is not a host with a plain path prefix: regular "
+                field.Error($"\"{Excerpt.Of(host + prefix)}\" is not a host with a plain path prefix: regular "
                     + "expressions are not supported");
             else if (Resolve(backend["service"]) is { } target)
             {
@@ -127,7 +127,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         if (_routes.GetValueOrDefault(route.Name) is not { } earlier)
             _routes[route.Name] = route;
         else if (!HaveSameSettings(earlier, route))
-            route.Field.Error($"the route {route.Name} is already defined differently at {earlier.Field.Place}");
+            route.Field.Error($"the route {route.Name} is already defined differently at {earlier.Field.Location}");
         else if (route.HasTls)
             _routes[route.Name] = route;
     }
@@ -160,9 +160,9 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var service = Array.Find(services, candidate => candidate.Source.Name == name.Text);
         var port = service?.Ports.FirstOrDefault(p => portName is null ? p.Port == number : p.Name == portName);
         if (service is null)
-            set.Unresolved(name, $"there is no Service {Shown.Short(name.Text!)}");
+            set.ReportUnresolved(name, $"there is no Service {Excerpt.Of(name.Text!)}");
         else if (port is null)
-            backend["port"].Error($"Service {name.Text} has no port {Shown.Short(portName ?? $"{number}")}");
+            backend["port"].Error($"Service {name.Text} has no port {Excerpt.Of(portName ?? $"{number}")}");
         else if (service.PortName is not null)
             name.Error($"a route leads to all pods of a workload, but Service {name.Text} selects a single pod: use "
                 + "the type NodePort to reach that pod");
@@ -171,7 +171,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         else if (service.Backends is [var workload] && port.Target is { } target)
             return (workload, target);
         else
-            set.Unresolved(name, $"this port of Service {name.Text} leads to no workload");
+            set.ReportUnresolved(name, $"this port of Service {name.Text} leads to no workload");
         return null;
     }
 }

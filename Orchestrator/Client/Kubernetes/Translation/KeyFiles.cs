@@ -50,7 +50,7 @@ internal sealed class KeyFiles
         if (Array.Find(candidates, existing.Files.Contains) is not { } found)
             return null;
         var file = new KeyFile(kind, found);
-        _planned.TryAdd(file, new PlannedFile(found, null, name.Place));
+        _planned.TryAdd(file, new PlannedFile(found, null, name.Location));
         return file;
     }
 
@@ -76,8 +76,8 @@ internal sealed class KeyFiles
         if (_objects.TryGetValue((kind, name.Text!), out var keys))
         {
             if (!isOptional)
-                key.Error($"{kind} {name.Text} has no key {Shown.Short(key.Text!)}. "
-                    + Suggestions.DidYouMean(Shown.Short(key.Text!), keys.Keys));
+                key.Error($"{kind} {name.Text} has no key {Excerpt.Of(key.Text!)}. "
+                    + Suggestions.DidYouMean(Excerpt.Of(key.Text!), keys.Keys));
             return null;
         }
         var exists = Has(kind, name);
@@ -89,8 +89,8 @@ internal sealed class KeyFiles
         }
         var file = new KeyFile(kind, ObjectNames.OfFile(name.Text!, key.Text!));
         var command = kind == Secret ? "secret" : "config";
-        if (_planned.TryAdd(file, new PlannedFile(file.Name, null, name.Place)) && !exists)
-            name.Warn($"{kind} {Shown.Short(name.Text!)} is not defined, so its key must exist in the cluster: "
+        if (_planned.TryAdd(file, new PlannedFile(file.Name, null, name.Location)) && !exists)
+            name.Warn($"{kind} {Excerpt.Of(name.Text!)} is not defined, so its key must exist in the cluster: "
                 + $"swarmnet {command} create --namespace {_set.Namespace} {file.Name} FILE");
         return file;
     }
@@ -102,12 +102,12 @@ internal sealed class KeyFiles
         var file = new KeyFile(ConfigMap, ObjectNames.OfFile(owner, key));
         var request = Request(file, workload.Source, Encoding.UTF8.GetBytes(template));
         request.Templating = new DriverDto { Name = "golang" };
-        _planned[file] = new PlannedFile(file.Name, request, source.Place);
+        _planned[file] = new PlannedFile(file.Name, request, source.Location);
         return file;
     }
 
     private static void WarnOptional(string kind, Field name) =>
-        name.Warn($"the optional {kind} {Shown.Short(name.Text!)} is not defined, so it is left out");
+        name.Warn($"the optional {kind} {Excerpt.Of(name.Text!)} is not defined, so it is left out");
 
     private static byte[] Decode(Field value)
     {
@@ -145,7 +145,7 @@ internal sealed class KeyFiles
         foreach (var (key, value) in root[isSecret ? "stringData" : "data"].Entries)
             values[key] = (value, Encoding.UTF8.GetBytes(value.Text ?? ""));
 
-        var spellings = values.Keys.CountBy(key => key, StringComparer.OrdinalIgnoreCase)
+        var caseVariants = values.Keys.CountBy(key => key, StringComparer.OrdinalIgnoreCase)
             .ToDictionary(StringComparer.OrdinalIgnoreCase);
         var keys = _objects[(obj.Kind, obj.Name)] = new(StringComparer.Ordinal);
         var limit = isSecret ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
@@ -156,9 +156,9 @@ internal sealed class KeyFiles
                 field.Error("a key may have only letters, digits, hyphens, underscores and dots");
             if (data?.Length >= limit)
                 field.Error($"the value has {data.Length} bytes: it must be smaller than {limit} bytes");
-            var name = ObjectNames.OfFile(_set.Prefixed(obj.Name), key, spellings[key] > 1);
+            var name = ObjectNames.OfFile(_set.Prefixed(obj.Name), key, caseVariants[key] > 1);
             var file = keys[key] = new KeyFile(obj.Kind, name);
-            _planned[file] = new PlannedFile(name, data is null ? null : Request(file, obj, data), field.Place);
+            _planned[file] = new PlannedFile(name, data is null ? null : Request(file, obj, data), field.Location);
         }
     }
 

@@ -37,7 +37,7 @@ internal static class NamespaceTranslation
             Services = [.. set.Workloads.Select(workload => workload.ToService(set))],
             ServiceNames = [.. services.Select(service => service.Name)],
             Networks = users.FirstOrDefault() is { } user
-                ? [new PlannedNetwork(ObjectSet.Network, network, user.Root.Place) { IsCommon = true }]
+                ? [new PlannedNetwork(ObjectSet.Network, network, user.Root.Location) { IsShared = true }]
                 : [],
             Secrets = files.Planned(KeyFiles.Secret),
             Configs = files.Planned(KeyFiles.ConfigMap),

@@ -13,7 +13,7 @@ internal static class NodeTerms
     public static string KeyOf(string label, Field source)
     {
         if (!HasOnly(label, "-_./"))
-            source.Error($"\"{Shown.Short(label)}\" is not a valid label name");
+            source.Error($"\"{Excerpt.Of(label)}\" is not a valid label name");
         return label.Replace("beta.kubernetes.io/", "kubernetes.io/", StringComparison.Ordinal) switch
         {
             "kubernetes.io/os" => "node.platform.os",
@@ -59,7 +59,7 @@ internal static class NodeTerms
     public static string Constraint(LabelRequirement rule, Field source)
     {
         foreach (var value in rule.Values.Where(value => !HasOnly(value, "-_.")))
-            source.Error($"\"{Shown.Short(value)}\" is not a valid label value");
+            source.Error($"\"{Excerpt.Of(value)}\" is not a valid label value");
         var key = KeyOf(rule.Key, source);
         if (key == Role)
             return rule.Operator is "In" or "Exists" ? "node.role==manager" : "node.role!=manager";

@@ -4,13 +4,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-internal sealed class KubernetesObject(string kind, string name, string space, Field root)
+internal sealed class KubernetesObject(string kind, string name, string ns, Field root)
 {
     public string Kind => kind;
 
     public string Name => name;
 
-    public string Namespace => space;
+    public string Namespace => ns;
 
     public string Origin => $"{kind}/{name}";
 
@@ -24,18 +24,18 @@ internal sealed class KubernetesObject(string kind, string name, string space, F
 }
 
 /// <summary>The objects of one namespace, and the workloads that are planned from them.</summary>
-internal sealed class ObjectSet(ManifestInput input, string space, IEnumerable<KubernetesObject> objects)
+internal sealed class ObjectSet(ManifestInput input, string ns, IEnumerable<KubernetesObject> objects)
 {
     /// <summary>Pods of a namespace reach each other, whichever stack they belong to.</summary>
     public const string Network = "pods";
 
     private readonly Dictionary<(string Kind, string Name), KubernetesObject> _objects =
-        objects.ToDictionary(one => (one.Kind, one.Name));
+        objects.ToDictionary(obj => (obj.Kind, obj.Name));
 
     private readonly ILookup<(string Kind, string Name), ExistingObject> _existing =
-        (input.Existing ?? []).Where(one => one.Namespace == space).ToLookup(one => (one.Kind, one.Name));
+        (input.Existing ?? []).Where(obj => obj.Namespace == ns).ToLookup(obj => (obj.Kind, obj.Name));
 
-    public string Namespace => space;
+    public string Namespace => ns;
 
     public bool IsIncremental => input.IsIncremental;
 
@@ -47,32 +47,32 @@ internal sealed class ObjectSet(ManifestInput input, string space, IEnumerable<K
 
     /// <summary>Ordered by name, so that the plan does not depend on the order of the files.</summary>
     public IEnumerable<KubernetesObject> All(string kind) =>
-        _objects.Values.Where(one => one.Kind == kind).OrderBy(one => one.Name, StringComparer.Ordinal);
+        _objects.Values.Where(obj => obj.Kind == kind).OrderBy(obj => obj.Name, StringComparer.Ordinal);
 
     public KubernetesObject? Find(string kind, string? name) => _objects.GetValueOrDefault((kind, name ?? ""));
 
     /// <summary>An object outside the files. One that belongs to no stack comes first.</summary>
     public ExistingObject? FindExisting(string kind, Field name)
     {
-        var found = _existing[(kind, name.Text!)].OrderBy(one => one.Stack, StringComparer.Ordinal).ToArray();
+        var found = _existing[(kind, name.Text!)].OrderBy(obj => obj.Stack, StringComparer.Ordinal).ToArray();
         if (found is [{ Stack: { } stack }])
             name.Warn($"uses {kind} {name.Text} of stack {stack}");
         else if (found is [{ Stack: not null }, ..])
-            name.Error($"the stacks {string.Join(", ", found.Select(one => one.Stack))} each have a {kind} "
+            name.Error($"the stacks {string.Join(", ", found.Select(obj => obj.Stack))} each have a {kind} "
                 + $"{name.Text}: add the right one to the files");
         return found.FirstOrDefault();
     }
 
     public void ReportMissing(string kind, Field name, string note = "")
     {
-        var subject = $"{kind} {Shown.Short(name.Text!)}";
+        var subject = $"{kind} {Excerpt.Of(name.Text!)}";
         if (input.Existing is null)
-            name.Warn($"{subject} is not in the files, so it must exist in namespace {space}");
+            name.Warn($"{subject} is not in the files, so it must exist in namespace {ns}");
         else if (input.IsIncremental)
-            name.Error($"{subject} is not defined in namespace {space}: apply it first");
+            name.Error($"{subject} is not defined in namespace {ns}: apply it first");
         else
-            name.Error($"{subject} is not defined in namespace {space}: add it to the files, or create it with "
-                + $"swarmnet apply --namespace {space} -f FILE{note}");
+            name.Error($"{subject} is not defined in namespace {ns}: add it to the files, or create it with "
+                + $"swarmnet apply --namespace {ns} -f FILE{note}");
     }
 
     public string Prefixed(string name) => input.IsIncremental ? name : $"{input.Stack}_{name}";
@@ -81,11 +81,11 @@ internal sealed class ObjectSet(ManifestInput input, string space, IEnumerable<K
         [.. Workloads.Where(workload => selector.Matches(workload.PodLabels))];
 
     /// <summary>The labels of something that is planned from the object.</summary>
-    public ImmutableSortedDictionary<string, string> LabelsOf(KubernetesObject one) => one.Labels
-        .SetItem(StackLabels.Namespace, input.Stack).SetItem(ManifestLabels.Origin, one.Origin);
+    public ImmutableSortedDictionary<string, string> LabelsOf(KubernetesObject obj) => obj.Labels
+        .SetItem(StackLabels.Namespace, input.Stack).SetItem(ManifestLabels.Origin, obj.Origin);
 
     /// <summary>Reports a reference to an object that a later <c>apply</c> may still add.</summary>
-    public void Unresolved(Field field, string text)
+    public void ReportUnresolved(Field field, string text)
     {
         if (input.IsIncremental)
             field.Warn($"{text} yet");

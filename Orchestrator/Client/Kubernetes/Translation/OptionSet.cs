@@ -40,7 +40,7 @@ internal sealed class OptionSet
     }
 
     /// <summary>Turns the option on if the field is true.</summary>
-    public void Switch(ServiceOption option, Field source) => Set(option, source.IsOn ? "true" : null, source);
+    public void SetFlag(ServiceOption option, Field source) => Set(option, source.IsTrue ? "true" : null, source);
 
     public void SetSeconds(ServiceOption option, Field source) =>
         Set(option, source.Number is { } seconds ? Seconds(seconds) : null, source);

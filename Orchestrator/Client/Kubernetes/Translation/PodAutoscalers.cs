@@ -20,7 +20,7 @@ internal static class PodAutoscalers
         foreach (var autoscaler in set.All(Kind))
         {
             var target = autoscaler.Spec["scaleTargetRef"];
-            var name = $"{Shown.Short(target["kind"].Text!)} {Shown.Short(target["name"].Text!)}";
+            var name = $"{Excerpt.Of(target["kind"].Text!)} {Excerpt.Of(target["name"].Text!)}";
             if (set.Workloads.Find(candidate => Targets(autoscaler, candidate)) is not { } workload)
                 autoscaler.Root.Skip(
                     $"has no effect: there is no {name} {(set.IsIncremental ? "yet" : "in these files")}");
@@ -87,10 +87,10 @@ internal static class PodAutoscalers
     private static string? OfResource(Field resource, Workload workload)
     {
         var name = resource["name"].Text!;
-        if (Either(resource["target"]["averageUtilization"], resource["targetAverageUtilization"]).Number is { } share)
+        if (Either(resource["target"]["averageUtilization"], resource["targetAverageUtilization"]).Number is { } percent)
         {
             if (name == "cpu" || workload.Service.TaskTemplate!.Resources?.Reservations?.MemoryBytes > 0)
-                return $"{name}={share}%";
+                return $"{name}={percent}%";
             resource.Skip("has no effect: a percentage of memory needs resources.requests.memory");
             return null;
         }

@@ -44,7 +44,7 @@ internal static class PodPlacement
         var selector = term["labelSelector"];
         var selected = selector.Exists ? set.Select(LabelSelector.Of(selector)) : [];
         if (selected.Length == 0 && op == "==")
-            set.Unresolved(selector, "selects no workload");
+            set.ReportUnresolved(selector, "selects no workload");
         else if (selected.Length == 0)
             selector.Warn("has no effect: it selects no workload in these files");
         else if (op.StartsWith('=') && selected.Length > 1)

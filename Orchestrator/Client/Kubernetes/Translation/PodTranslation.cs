@@ -30,28 +30,28 @@ internal static class PodTranslation
                 + "which are restarted until then");
 
         var volumes = new PodVolumes(workload, set, files, claims);
-        var context = new ContainerTranslation(workload, set, files, volumes);
+        var translation = new ContainerTranslation(workload, set, files, volumes);
         PodContainerDto[] others =
         [
-            .. pod["initContainers"].Items.Select(container => NonMain(context, container,
+            .. pod["initContainers"].Items.Select(container => TranslateAuxiliary(translation, container,
                 container["restartPolicy"].Exists ? ContainerRole.Sidecar : ContainerRole.Init)),
             .. regular.Where(container => container != main)
-                .Select(container => NonMain(context, container, ContainerRole.Peer)),
+                .Select(container => TranslateAuxiliary(translation, container, ContainerRole.Peer)),
         ];
         var task = workload.Service.TaskTemplate!;
-        var spec = task.ContainerSpec = context.Translate(main, ContainerRole.Main, workload.Options);
+        var spec = task.ContainerSpec = translation.Translate(main, ContainerRole.Main, workload.Options);
         task.Resources = ContainerResources.Of(main["resources"]);
         task.Pod = others.Length > 0 ? new PodDto { Containers = others } : null;
         spec.StopGracePeriod = (pod["terminationGracePeriodSeconds"].Number ?? DefaultGraceSeconds) * Quantity.Nano;
         // As container labels, a changed checksum annotation replaces the tasks, which charts rely on.
         spec.Labels = workload.PodAnnotations.Map.SetItems(workload.PodLabels);
-        Networking(workload, spec);
-        SharedOptions(workload, main);
+        ApplyNetworking(workload, spec);
+        ApplyPodOptions(workload, main);
         PullSecrets(workload, files);
         _ = pod["os"]["name"]; // the schema allows only linux
     }
 
-    private static PodContainerDto NonMain(ContainerTranslation context, Field container, ContainerRole role)
+    private static PodContainerDto TranslateAuxiliary(ContainerTranslation translation, Field container, ContainerRole role)
     {
         var options = new OptionSet();
         var resources = ContainerResources.Of(container["resources"]);
@@ -61,7 +61,7 @@ internal static class PodTranslation
         {
             Name = container["name"].Text,
             Kind = role == ContainerRole.Init ? PodContainerDto.Init : PodContainerDto.Sidecar,
-            ContainerSpec = context.Translate(container, role, options),
+            ContainerSpec = translation.Translate(container, role, options),
             Resources = resources,
             Options = options.Labels,
         };
@@ -75,7 +75,7 @@ internal static class PodTranslation
             var file = files.Key(KeyFiles.Secret, name, ".dockerconfigjson")
                 ?? files.Key(KeyFiles.Secret, name, ".dockercfg");
             if (file is null)
-                name.Warn($"there is no Secret {Shown.Short(name.Text!)} with the key .dockerconfigjson, so private "
+                name.Warn($"there is no Secret {Excerpt.Of(name.Text!)} with the key .dockerconfigjson, so private "
                     + "images need swarmnet login and --with-registry-auth");
             else
                 secrets.Add(file.Name);
@@ -93,7 +93,7 @@ internal static class PodTranslation
                 name.Error($"another container is named {name.Text}");
     }
 
-    private static void Networking(Workload workload, ContainerSpecDto spec)
+    private static void ApplyNetworking(Workload workload, ContainerSpecDto spec)
     {
         var pod = workload.Pod;
         if (workload.UsesHostNetwork)
@@ -139,13 +139,13 @@ internal static class PodTranslation
         return field.Text ?? "";
     }
 
-    private static void SharedOptions(Workload workload, Field main)
+    private static void ApplyPodOptions(Workload workload, Field main)
     {
         var (pod, options) = (workload.Pod, workload.Options);
         options.Set(PodOptions.MainName, main["name"].Text, main["name"]);
-        options.Switch(PodOptions.SharesPid, pod["shareProcessNamespace"]);
-        options.Set(ServiceOptions.HostPid, pod["hostPID"].IsOn ? "host" : null, pod["hostPID"]);
-        if (pod["hostPID"].IsOn)
+        options.SetFlag(PodOptions.SharesPid, pod["shareProcessNamespace"]);
+        options.Set(ServiceOptions.HostPid, pod["hostPID"].IsTrue ? "host" : null, pod["hostPID"]);
+        if (pod["hostPID"].IsTrue)
             pod["hostPID"].Warn("tasks run only on nodes whose daemon has --allow-host-access host-pid");
         var group = pod["securityContext"]["fsGroup"];
         options.Set(ContainerOptions.FsGroup, group.Number?.ToString(CultureInfo.InvariantCulture), group);

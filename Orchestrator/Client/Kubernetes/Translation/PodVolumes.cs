@@ -41,7 +41,7 @@ internal sealed class PodVolumes
             var projected = ProjectedFiles.Of(volume, workload, set, files);
             var source = new Source(volume, projected is null ? MountOf(volume, claims) : null, projected);
             if (!_sources.TryAdd(name.Text!, source))
-                name.Error($"another volume is named {Shown.Short(name.Text!)}");
+                name.Error($"another volume is named {Excerpt.Of(name.Text!)}");
         }
         foreach (var template in templates)
             if (template["metadata"]["name"].Text is not { } name)
@@ -63,11 +63,11 @@ internal sealed class PodVolumes
         {
             var (name, target, subPath) = (entry["name"].Text!, TargetOf(entry), RelativePath.Of(entry["subPath"]));
             if (!targets.Add(target))
-                entry["mountPath"].Error($"another volume is mounted at {Shown.Short(target)}");
+                entry["mountPath"].Error($"another volume is mounted at {Excerpt.Of(target)}");
             foreach (var hidden in files.Keys.Where(path => RelativePath.Below(path, target) is not null).ToArray())
                 files.Remove(hidden);
             if (!_sources.TryGetValue(name, out var source))
-                entry["name"].Error($"the pod has no volume {Shown.Short(name)}");
+                entry["name"].Error($"the pod has no volume {Excerpt.Of(name)}");
             else if (source.Files is not null)
                 mounts.AddRange(Project(source.Files, entry, target, subPath, files));
             else if (source.Mount is not null)
@@ -96,7 +96,7 @@ internal sealed class PodVolumes
             if ((subPath.Length == 0 ? path : RelativePath.Below(path, subPath)) is { } below)
                 files[$"{target}/{below}"] = file;
         if (subPath.Length > 0 && files.Count == count)
-            entry["subPath"].Warn($"the volume has no file {Shown.Short(subPath)}, so an empty directory is mounted");
+            entry["subPath"].Warn($"the volume has no file {Excerpt.Of(subPath)}, so an empty directory is mounted");
         // Hides the image's directory, as the volume does in Kubernetes.
         var options = new TmpfsOptionsDto { Mode = DirectoryMode, SizeBytes = 1 << 20 };
         return [new MountDto { Type = "tmpfs", Target = TemplateText.Escape(target), TmpfsOptions = options }];
@@ -124,7 +124,7 @@ internal sealed class PodVolumes
     {
         if (volume["persistentVolumeClaim"] is { Exists: true } claim)
             return claims.OfClaim(claim["claimName"], _workload) is { } mount
-                ? mount with { ReadOnly = claim["readOnly"].IsOn || mount.ReadOnly }
+                ? mount with { ReadOnly = claim["readOnly"].IsTrue || mount.ReadOnly }
                 : null;
         _ = volume["ephemeral"]; // marks the field as translated: it becomes a scratch volume
         if (volume["hostPath"].Exists)
@@ -137,7 +137,7 @@ internal sealed class PodVolumes
     private MountDto MountAt(Source source, Field entry, string target, string subPath)
     {
         var mount = source.Mount! with { Target = TemplateText.Escape(target) };
-        mount.ReadOnly |= entry["readOnly"].IsOn;
+        mount.ReadOnly |= entry["readOnly"].IsTrue;
         var isScratch = mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver;
         _workload.NeedsStopFirst |= !mount.ReadOnly && !isScratch && !source.Field["nfs"].Exists;
         var (propagation, recursion) = (entry["mountPropagation"], entry["recursiveReadOnly"]);

@@ -41,7 +41,7 @@ internal sealed class ProjectedFiles(Field volume, Workload workload, ObjectSet 
     {
         if (!source.Exists)
             return;
-        var (name, isOptional, items) = (source[nameField], source["optional"].IsOn, source["items"].Items);
+        var (name, isOptional, items) = (source[nameField], source["optional"].IsTrue, source["items"].Items);
         if (items.Length == 0)
             foreach (var (key, file) in files.All(kind, name, isOptional))
                 _files[key] = new ProjectedFile(file, mode);

@@ -34,18 +34,18 @@ internal static class Quantity
             return null;
         var value = Parse(text, scale);
         if (value is null)
-            field.Error($"expected a quantity such as 250m, 2 or 128Mi, not \"{Shown.Short(text)}\"");
+            field.Error($"expected a quantity such as 250m, 2 or 128Mi, not \"{Excerpt.Of(text)}\"");
         return value;
     }
 
     /// <summary>A count, or a percentage of the total.</summary>
-    public static long? Share(Field field, long total, bool roundsUp, string? absent = null)
+    public static long? IntOrPercent(Field field, long total, bool roundsUp, string? fallback = null)
     {
-        if ((field.Text ?? absent) is not { } text)
+        if ((field.Text ?? fallback) is not { } text)
             return null;
         if (Field.ParseNumber(text.TrimEnd('%')) is { } number and <= int.MaxValue)
             return text.EndsWith('%') ? ((number * total) + (roundsUp ? 99 : 0)) / 100 : number;
-        field.Error($"expected a number or a percentage, not \"{Shown.Short(text)}\"");
+        field.Error($"expected a number or a percentage, not \"{Excerpt.Of(text)}\"");
         return null;
     }
 }

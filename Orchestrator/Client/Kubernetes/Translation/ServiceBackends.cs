@@ -26,7 +26,7 @@ internal static class ServiceBackends
         var (wanted, ordinal) = (LabelSelector.OfMap(selector), OrdinalOf(selector));
         var selected = set.Workloads.FindAll(workload => wanted.Matches(LabelsOf(workload, ordinal)));
         if (selected.Count == 0)
-            set.Unresolved(selector, "selects no workload");
+            set.ReportUnresolved(selector, "selects no workload");
         if (selected.Exists(workload => workload.UsesHostNetwork))
             selector.Warn("a Service does not lead to pods on the host network: call them at the nodes' addresses");
         // Jobs often carry the labels of their application, but do not serve its ports.

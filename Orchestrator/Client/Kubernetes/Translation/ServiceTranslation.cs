@@ -45,11 +45,11 @@ internal sealed class ServiceTranslation
                     Name = port.Name, Protocol = port.Protocol, Port = port.Port, TargetPort = port.Target ?? port.Port,
                 })],
             Headless = isHeadless,
-            PublishNotReady = spec["publishNotReadyAddresses"].IsOn
-                || source.Annotations["service.alpha.kubernetes.io/tolerate-unready-endpoints"].IsOn,
+            PublishNotReady = spec["publishNotReadyAddresses"].IsTrue
+                || source.Annotations["service.alpha.kubernetes.io/tolerate-unready-endpoints"].IsTrue,
             BySource = spec["sessionAffinity"].Text == "ClientIP" && !isHeadless && !isExternal,
             ExternalName = isExternal ? spec["externalName"].Text : null,
-        }, source.Root.Place);
+        }, source.Root.Location);
         if (ServiceNameRules.ProblemOf(Name.Spec) is { } problem)
             spec.Error(problem);
     }
@@ -80,9 +80,9 @@ internal sealed class ServiceTranslation
             return mapped with { Target = PortNumbers.Of(target) };
         var found = Backends.Select(backend => backend.FindPort(target.Text)).Distinct().ToArray();
         if (found.Length > 1)
-            target.Error($"the selected workloads differ in their port {Shown.Short(target.Text)}: use one number");
+            target.Error($"the selected workloads differ in their port {Excerpt.Of(target.Text)}: use one number");
         else if (found is [null])
-            target.Warn($"no selected container has a port named {Shown.Short(target.Text)}, so the port is closed");
+            target.Warn($"no selected container has a port named {Excerpt.Of(target.Text)}, so the port is closed");
         return mapped with { Target = found is [{ } only] ? PortNumbers.Checked(only, target) : null };
     }
 }

@@ -12,7 +12,7 @@ internal static partial class UnreachablePeers
     private const string Remedy = "each namespace has its own network. Deploy both into one namespace, or use an "
         + "Ingress or a published port";
 
-    public static void WarnOfNamespaces(IReadOnlyList<KubernetesObject> objects)
+    public static void WarnAboutNamespaces(IReadOnlyList<KubernetesObject> objects)
     {
         var withPods = objects.Where(obj => NamespaceTranslation.WorkloadKinds.Contains(obj.Kind))
             .Select(obj => obj.Namespace).ToHashSet(StringComparer.Ordinal);
@@ -26,7 +26,7 @@ internal static partial class UnreachablePeers
     }
 
     /// <summary>Most charts have a service account, but only those that call the API grant it permissions.</summary>
-    public static void WarnOfApiClients(IEnumerable<Workload> workloads, ImmutableArray<Manifest> manifests)
+    public static void WarnAboutApiClients(IEnumerable<Workload> workloads, ImmutableArray<Manifest> manifests)
     {
         // ClusterRoles and ClusterRoleBindings are grouped with their namespaced counterparts.
         var byKind = manifests.Where(obj => obj.Kind.Contains("Role", StringComparison.Ordinal)).ToLookup(

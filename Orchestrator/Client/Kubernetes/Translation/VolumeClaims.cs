@@ -14,7 +14,7 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
 
     /// <summary>Whether the claim is pre-bound by volumeName or claimRef. Such claims are bound first.</summary>
     public bool IsReserved(KubernetesObject claim) =>
-        claim.Spec["volumeName"].Text is not null || _free.Exists(volume => IsFor(volume, claim));
+        claim.Spec["volumeName"].Text is not null || _free.Exists(volume => IsReservedFor(volume, claim));
 
     /// <returns>null if the claim gets a named volume</returns>
     public KubernetesObject? Take(KubernetesObject claim)
@@ -23,11 +23,11 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
         var selector = LabelSelector.Of(claim.Spec["selector"]);
         var found = name.Text is not null
             ? _free.Find(volume => volume.Name == name.Text)
-            : _free.Find(volume => IsFor(volume, claim)) ?? Match(claim, selector);
+            : _free.Find(volume => IsReservedFor(volume, claim)) ?? Match(claim, selector);
         if (found is not null)
             _free.Remove(found);
         else if (name.Text is not null)
-            name.Error($"PersistentVolume {Shown.Short(name.Text)} is not defined, or another claim has it");
+            name.Error($"PersistentVolume {Excerpt.Of(name.Text)} is not defined, or another claim has it");
         else if (selector.Requirements.Length > 0)
             claim.Spec["selector"].Error("no free PersistentVolume matches");
         else if (storageClass.Text is not null)
@@ -62,7 +62,7 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
         return matches[0];
     }
 
-    private static bool IsFor(KubernetesObject volume, KubernetesObject claim)
+    private static bool IsReservedFor(KubernetesObject volume, KubernetesObject claim)
     {
         var claimRef = volume.Spec["claimRef"];
         return (claimRef["name"].Text, claimRef["namespace"].Text ?? claim.Namespace) == (claim.Name, claim.Namespace);
@@ -124,7 +124,7 @@ internal sealed class VolumeClaims
         {
             Type = "volume",
             Source = ObjectNames.OfService($"nfs {options["device"]} {options["o"]}"),
-            ReadOnly = nfs["readOnly"].IsOn,
+            ReadOnly = nfs["readOnly"].IsTrue,
             VolumeOptions = new() { NoCopy = true, DriverConfig = new() { Name = "local", Options = options } },
         };
     }
@@ -150,7 +150,7 @@ internal sealed class VolumeClaims
         workload.IsBound = true;
         var name = prefix + "{{.Task.Ordinal}}";
         _backups.Add(metadata["annotations"], name, workload.Source);
-        return Named(name);
+        return NamedVolume(name);
     }
 
     /// <returns>null if the claim is not defined, which is reported</returns>
@@ -164,7 +164,7 @@ internal sealed class VolumeClaims
         {
             workload.IsBound = true;
             workload.SharedClaims.Add(claim.Name);
-            return Named(claim.Name);
+            return NamedVolume(claim.Name);
         }
         _volumes.MarkMounted(volume);
         var spec = volume.Spec;
@@ -193,7 +193,7 @@ internal sealed class VolumeClaims
         }
         workload.IsBound = true;
         workload.SharedClaims.Add(claim.Name);
-        var mount = Named(claim.Name) with { Source = claim.Name };
+        var mount = NamedVolume(claim.Name) with { Source = claim.Name };
         // The volume outlives the stack, and does not belong to it.
         mount.VolumeOptions!.Labels =
             mount.VolumeOptions.Labels!.Where(label => label.Key != StackLabels.Namespace).ToDictionary();
@@ -201,7 +201,7 @@ internal sealed class VolumeClaims
     }
 
     /// <summary>As in Kubernetes, the volume is world-writable and is not populated from the image.</summary>
-    private MountDto Named(string name) => new()
+    private MountDto NamedVolume(string name) => new()
     {
         Type = "volume",
         Source = _set.Prefixed(name),

@@ -35,7 +35,7 @@ internal sealed class Workload
 
     public Field PodAnnotations { get; }
 
-    public bool UsesHostNetwork => Pod["hostNetwork"].IsOn;
+    public bool UsesHostNetwork => Pod["hostNetwork"].IsTrue;
 
     public bool IsJob => Source.Kind is "Job" or "CronJob"
         || (Source.Kind == "Pod" && Pod["restartPolicy"].Text is "Never" or "OnFailure");
@@ -108,7 +108,7 @@ internal sealed class Workload
         Service.Labels = set.LabelsOf(Source).SetItems(Options.Labels)
             .SetItem(StackLabels.Image, task.ContainerSpec?.Image ?? "");
         Service.EndpointSpec = new EndpointSpecDto { Ports = Ports.Count > 0 ? Ports : null };
-        var planned = new PlannedService(Source.Name, Service, Source.Root.Place);
+        var planned = new PlannedService(Source.Name, Service, Source.Root.Location);
         if (Autoscaler is not null || MinReplicas is null)
             return planned;
         // The minimum of an autoscaler without a usable metric still applies.

@@ -88,8 +88,8 @@ internal static class WorkloadModes
         else if (strategy["type"].Text == "OnDelete")
             workload.Options.Set(RolloutLabels.OnDelete, "true", strategy);
         var (rolling, replicas) = (strategy["rollingUpdate"], workload.Replicas);
-        var surge = Quantity.Share(rolling["maxSurge"], replicas, roundsUp: true, isDeployment ? "25%" : "0");
-        var unavailable = Quantity.Share(rolling["maxUnavailable"], replicas, false, isDeployment ? "25%" : "1");
+        var surge = Quantity.IntOrPercent(rolling["maxSurge"], replicas, roundsUp: true, isDeployment ? "25%" : "0");
+        var unavailable = Quantity.IntOrPercent(rolling["maxUnavailable"], replicas, false, isDeployment ? "25%" : "1");
         var startsFirst = surge > 0 && !workload.NeedsStopFirst && workload.Source.Kind != "StatefulSet";
         return update with
         {
@@ -130,7 +130,7 @@ internal static class WorkloadModes
         options.Set(ServiceOptions.Schedule, cron["schedule"].Text, cron["schedule"]);
         options.Set(ServiceOptions.ScheduleTimeZone, cron["timeZone"].Text, cron["timeZone"]);
         options.Set(ServiceOptions.ScheduleOverlap, cron["concurrencyPolicy"].Text?.ToLowerInvariant(), cron);
-        options.Switch(ServiceOptions.ScheduleSuspended, cron["suspend"]);
+        options.SetFlag(ServiceOptions.ScheduleSuspended, cron["suspend"]);
         options.Set(ServiceOptions.RunMissed, cron["startingDeadlineSeconds"].Exists ? "skip" : null, cron);
     }
 }

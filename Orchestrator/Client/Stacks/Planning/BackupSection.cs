@@ -58,7 +58,7 @@ internal sealed class BackupSection(
 
     private string? Secret(string key) => Text(key) is null ? null : secretOf(key);
 
-    private int Count(string key) => Text(key) is null ? 0 : int.CreateSaturating(section.Whole(key) ?? 0);
+    private int Count(string key) => Text(key) is null ? 0 : int.CreateSaturating(section.Integer(key) ?? 0);
 
     private IReadOnlyList<string> Command(string key) => section.Find(key) is YamlText
         ? section.Read(key, text => ShellWords.Split(text).ToImmutableArray()) ?? []

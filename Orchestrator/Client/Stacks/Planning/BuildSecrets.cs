@@ -13,16 +13,16 @@ internal sealed class BuildSecrets(Stack stack)
     {
         foreach (var item in build.Items(StackContents.Secrets))
         {
-            var part = item is YamlText ? null : build.Of(item, build.At(StackContents.Secrets));
-            var key = (item as YamlText)?.Text ?? part?.Text("source") ?? "";
-            var id = part?.Text("target") ?? key;
+            var options = item is YamlText ? null : build.Of(item, build.PathOf(StackContents.Secrets));
+            var key = (item as YamlText)?.Text ?? options?.Text("source") ?? "";
+            var id = options?.Text("target") ?? key;
             foreach (var ignored in (string[])["uid", "gid", "mode"])
-                part?.Ignore(ignored, "set it in the RUN --mount of the Dockerfile");
-            part?.Close();
+                options?.Ignore(ignored, "set it in the RUN --mount of the Dockerfile");
+            options?.Close();
             if (stack.Secrets.UseInBuild(key) is not (var path, var data))
             {
-                build.Error(StackContents.Secrets, $"\"{Shown.Short(key)}\" is not a top-level secret with a file or "
-                    + "an environment variable", item.Place);
+                build.Error(StackContents.Secrets, $"\"{Excerpt.Of(key)}\" is not a top-level secret with a file or "
+                    + "an environment variable", item.Location);
                 continue;
             }
             var variable = $"SWARMNET_BUILD_SECRET_{Variables.Count}";

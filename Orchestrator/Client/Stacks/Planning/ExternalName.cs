@@ -14,7 +14,7 @@ internal static class ExternalName
         var name = section.Text(Name);
         if (section.Find(External) is YamlMap)
         {
-            var part = section.Part(External)!;
+            var part = section.Child(External)!;
             name = part.Text(Name) ?? name;
             part.Close();
         }
@@ -26,7 +26,7 @@ internal static class ExternalName
             if (entry.Key is not (External or Name) && !entry.Value.IsNull && !Interpolation.IsExtension(entry.Key))
                 section.Error(entry.Key, "an external object is used as it is and cannot be configured here: remove "
                     + "either this key or external");
-        section.WarnOfUnreadExtensions();
+        section.WarnAboutExtensions();
         return name ?? key;
     }
 }

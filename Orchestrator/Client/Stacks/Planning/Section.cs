@@ -11,7 +11,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 {
     private readonly HashSet<string> _readKeys = new(StringComparer.Ordinal);
 
-    public ComposePlace Place => map.Place;
+    public SourceLocation Location => map.Location;
 
     public string Path => path;
 
@@ -28,20 +28,20 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     public bool Has(string key) => Find(key) is not null;
 
-    public ComposePlace PlaceOf(string key) => map.Find(key)?.Place ?? Place;
+    public SourceLocation LocationOf(string key) => map.Find(key)?.Location ?? Location;
 
     /// <summary>How messages name a value: <c>services.web.image</c>.</summary>
-    public string At(string key) => path.Length == 0 ? key : $"{path}.{key}";
+    public string PathOf(string key) => path.Length == 0 ? key : $"{path}.{key}";
 
-    public void Error(string text) => problems.Error(Place, $"{path}: {text}");
+    public void Error(string text) => problems.Error(Location, $"{path}: {text}");
 
-    /// <param name="place">overrides the key's location, for a problem on a later line</param>
-    public void Error(string key, string text, ComposePlace? place = null) =>
-        problems.Error(place ?? PlaceOf(key), $"{At(key)}: {text}");
+    /// <param name="location">overrides the key's location, for a problem on a later line</param>
+    public void Error(string key, string text, SourceLocation? location = null) =>
+        problems.Error(location ?? LocationOf(key), $"{PathOf(key)}: {text}");
 
-    /// <inheritdoc cref="Error(string, string, ComposePlace?)"/>
-    public void Warning(string key, string text, ComposePlace? place = null) =>
-        problems.Warning(place ?? PlaceOf(key), At(key), text);
+    /// <inheritdoc cref="Error(string, string, SourceLocation?)"/>
+    public void Warning(string key, string text, SourceLocation? location = null) =>
+        problems.Warning(location ?? LocationOf(key), PathOf(key), text);
 
     public string? Text(string key) => Find(key) switch
     {
@@ -53,9 +53,9 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     public bool? Flag(string key) =>
         Read(key, text => PlainScalars.ParseBool(text) ?? throw new FormatException("expected true or false"));
 
-    public long? Whole(string key, long least = 0) => Read(key, text => ParseInteger(text, least));
+    public long? Integer(string key, long min = 0) => Read(key, text => ParseInteger(text, min));
 
-    public ulong? Count(string key) => (ulong?)Whole(key);
+    public ulong? Count(string key) => (ulong?)Integer(key);
 
     /// <summary>In nanoseconds.</summary>
     public long? Duration(string key) => Read(key, DurationSyntax.ParseNanoseconds);
@@ -69,8 +69,8 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var ratio) && ratio <= 1
             ? ratio : throw new FormatException("expected a number from 0 to 1, such as 0.25"));
 
-    public string? Word(string key, params string[] allowed) => Text(key) is not { } text ? null
-        : Array.Find(allowed, word => string.Equals(word, text, StringComparison.OrdinalIgnoreCase))
+    public string? Choice(string key, params string[] allowed) => Text(key) is not { } text ? null
+        : Array.Find(allowed, choice => string.Equals(choice, text, StringComparison.OrdinalIgnoreCase))
             ?? TypeError(key, map.Find(key)!, "one of " + string.Join(", ", allowed));
 
     /// <summary>A single string is read as a list of one.</summary>
@@ -80,7 +80,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             return [];
         var items = ShortForms.List(value).Items;
         foreach (var item in items.Where(item => item is not YamlText))
-            problems.Error(item.Place, $"{At(key)}: expected a string, but found {Shown.Kind(item)}");
+            problems.Error(item.Location, $"{PathOf(key)}: expected a string, but found {Excerpt.Kind(item)}");
         return [.. items.OfType<YamlText>()];
     }
 
@@ -114,12 +114,12 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         {
             if (entry.Value is not YamlText text)
             {
-                problems.Error(entry.Value.Place,
-                    $"{At(key)}.{entry.Key}: expected a string, but found {Shown.Kind(entry.Value)}");
+                problems.Error(entry.Value.Location,
+                    $"{PathOf(key)}.{entry.Key}: expected a string, but found {Excerpt.Kind(entry.Value)}");
                 continue;
             }
             if (PlainScalars.IsRewritten(text))
-                problems.Warning(text.Place, $"{At(key)}.{entry.Key}", "the value is used as written, although Docker "
+                problems.Warning(text.Location, $"{PathOf(key)}.{entry.Key}", "the value is used as written, although Docker "
                     + "Compose would read it as a number, a Boolean or a date, and print it differently: quote it");
             yield return KeyValuePair.Create(entry.Key, text);
         }
@@ -134,20 +134,20 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     }
 
     /// <summary>A nested section; null if it is absent.</summary>
-    public Section? Part(string key) => Find(key) is { } value ? Of(value, At(key)) : null;
+    public Section? Child(string key) => Find(key) is { } value ? Of(value, PathOf(key)) : null;
 
     public Section? Of(YamlValue value, string childPath)
     {
         if (value is YamlMap inner)
             return new Section(inner, childPath, problems);
         if (!value.IsNull)
-            problems.Error(value.Place, $"{childPath}: expected a map, but found {Shown.Kind(value)}: write "
+            problems.Error(value.Location, $"{childPath}: expected a map, but found {Excerpt.Kind(value)}: write "
                 + "NAME: value, indented further than the parent key");
-        return value.IsNull ? new Section(new YamlMap([], value.Place), childPath, problems) : null;
+        return value.IsNull ? new Section(new YamlMap([], value.Location), childPath, problems) : null;
     }
 
     /// <summary>Nested sections by name, from a map or from a list of names.</summary>
-    public IEnumerable<KeyValuePair<string, Section>> Parts(string key)
+    public IEnumerable<KeyValuePair<string, Section>> Children(string key)
     {
         if (Find(key) is not { } value)
             yield break;
@@ -157,8 +157,8 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             yield break;
         }
         foreach (var entry in named.Entries)
-            if (Of(entry.Value, $"{At(key)}.{entry.Key}") is { } part)
-                yield return KeyValuePair.Create(entry.Key, part);
+            if (Of(entry.Value, $"{PathOf(key)}.{entry.Key}") is { } child)
+                yield return KeyValuePair.Create(entry.Key, child);
     }
 
     /// <summary>Warns that the key has no effect, unless its value is empty, false or 0.</summary>
@@ -174,19 +174,19 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     {
         foreach (var entry in map.Entries)
             if (!_readKeys.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
-                problems.Error(entry.KeyPlace, $"{At(Shown.Short(entry.Key))}: unknown key. "
-                    + (Suggestions.DidYouMean(Shown.Short(entry.Key), _readKeys)
+                problems.Error(entry.KeyLocation, $"{PathOf(Excerpt.Of(entry.Key))}: unknown key. "
+                    + (Suggestions.DidYouMean(Excerpt.Of(entry.Key), _readKeys)
                         ?? $"Valid keys: {string.Join(", ", _readKeys.Order(StringComparer.Ordinal))}"));
         // At the top level, an extension may define an anchor.
         if (path.Length > 0)
-            WarnOfUnreadExtensions();
+            WarnAboutExtensions();
     }
 
-    public void WarnOfUnreadExtensions()
+    public void WarnAboutExtensions()
     {
         foreach (var entry in map.Entries)
-            if (MisplacedExtensions.IsOurs(entry.Key) && !_readKeys.Contains(entry.Key))
-                Warning(entry.Key, "has no effect. " + (Suggestions.DidYouMean(Shown.Short(entry.Key), _readKeys)
+            if (MisplacedExtensions.IsSwarmnetKey(entry.Key) && !_readKeys.Contains(entry.Key))
+                Warning(entry.Key, "has no effect. " + (Suggestions.DidYouMean(Excerpt.Of(entry.Key), _readKeys)
                     ?? MisplacedExtensions.Advice));
     }
 
@@ -201,7 +201,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         }
         catch (FormatException e)
         {
-            var quoted = $"\"{Shown.Short(text)}\"";
+            var quoted = $"\"{Excerpt.Of(text)}\"";
             Error(key, e.Message.Contains(quoted, StringComparison.Ordinal) ? e.Message : $"{quoted}: {e.Message}");
             return null;
         }
@@ -209,13 +209,13 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     private string? TypeError(string key, YamlValue value, string expected)
     {
-        problems.Error(value.Place, $"{At(key)}: expected {expected}, but found {Shown.Kind(value)}");
+        problems.Error(value.Location, $"{PathOf(key)}: expected {expected}, but found {Excerpt.Kind(value)}");
         return null;
     }
 
-    private static long ParseInteger(string text, long least) =>
+    private static long ParseInteger(string text, long min) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-            && number >= least
+            && number >= min
             ? number
-            : throw new FormatException($"expected an integer of at least {least}");
+            : throw new FormatException($"expected an integer of at least {min}");
 }

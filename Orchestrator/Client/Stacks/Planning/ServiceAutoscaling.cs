@@ -12,7 +12,7 @@ internal static class ServiceAutoscaling
         Section service, IReadOnlyDictionary<string, string>? labels)
     {
         var (policy, query) = (AutoscaleOptions.Policy, AutoscaleOptions.Query);
-        if (service.Part(Key) is not { } section)
+        if (service.Child(Key) is not { } section)
         {
             if (policy.Validate(labels?.GetValueOrDefault(policy.Label)) is { } problem)
                 service.Error("deploy.labels", problem);
@@ -20,17 +20,17 @@ internal static class ServiceAutoscaling
         }
         var text = string.Join(',', AutoscaleSyntax.Keys.SelectMany(
             key => section.Texts(key).Select(value => $"{key}={value.Text}")));
-        List<KeyValuePair<string, string>> found = [new(policy.Label, text)];
+        List<KeyValuePair<string, string>> result = [new(policy.Label, text)];
         if (section.Text("promql") is { } promql)
-            found.Add(new(query.Label, promql.Trim()));
+            result.Add(new(query.Label, promql.Trim()));
         section.Close();
         var (parsed, expected) = AutoscaleSyntax.Parse(text);
-        if (found.Find(label => labels?.ContainsKey(label.Key) == true).Key is { } duplicate)
+        if (result.Find(label => labels?.ContainsKey(label.Key) == true).Key is { } duplicate)
             section.Error($"deploy.labels also has {duplicate}: remove one of the two");
         else if (parsed is null)
             section.Error($"expected {expected}");
-        else if (parsed.HasQuery != (found.Count > 1 || labels?.ContainsKey(query.Label) == true))
+        else if (parsed.HasQuery != (result.Count > 1 || labels?.ContainsKey(query.Label) == true))
             section.Error("promql needs the target query or query-value, and those need promql");
-        return found;
+        return result;
     }
 }

@@ -38,12 +38,12 @@ internal static class ServiceBuild
             service.Error("image", "an image that is built needs a name without a digest, such as shop/web:2");
             return null;
         }
-        if (service.Of(ShortForms.Build(value), service.At(Key)) is not { } build)
+        if (service.Of(ShortForms.Build(value), service.PathOf(Key)) is not { } build)
             return null;
-        if (!build.Has("context") && build.Place.Source.Folder != service.Place.Source.Folder)
+        if (!build.Has("context") && build.Location.Source.Folder != service.Location.Source.Folder)
             service.Warning(Key, "the context is the folder of the extended file, although Docker Compose would use "
                 + "that of the project: specify context");
-        var context = PathOf(build.Text("context") ?? ".", build.PlaceOf("context"), stack);
+        var context = PathOf(build.Text("context") ?? ".", build.LocationOf("context"), stack);
         var (options, secrets) = (Options(build, context, service.Text("platform"), stack), new BuildSecrets(stack));
         List<PlannedBuild> bases = [];
         var contexts = Contexts(build, stack, [.. dependents, service], bases);
@@ -60,14 +60,14 @@ internal static class ServiceBuild
     }
 
     /// <summary>For a service without <c>image</c>.</summary>
-    public static string ImageNameOf(string key, Stack stack) => stack.Marks.NameOf(key).ToLowerInvariant();
+    public static string ImageNameOf(string key, Stack stack) => stack.Naming.NameOf(key).ToLowerInvariant();
 
     /// <summary>A Git repository or a remote archive, which the builder downloads.</summary>
     public static bool IsRemote(string context) => context.Contains("://", StringComparison.Ordinal)
         || context.StartsWith("git@", StringComparison.Ordinal);
 
-    private static string PathOf(string context, ComposePlace place, Stack stack) =>
-        IsRemote(context) ? context : stack.Reading.Sources.FullPath(context, place.Source.Folder);
+    private static string PathOf(string context, SourceLocation location, Stack stack) =>
+        IsRemote(context) ? context : stack.Project.Sources.FullPath(context, location.Source.Folder);
 
     /// <param name="bases">receives the builds of the services that the contexts refer to</param>
     private static List<string> Contexts(
@@ -78,15 +78,15 @@ internal static class ServiceBuild
         {
             if (!value.Text.StartsWith(ServicePrefix, StringComparison.Ordinal))
             {
-                flags.Add($"--build-context={name}={PathOf(value.Text, value.Place, stack)}");
+                flags.Add($"--build-context={name}={PathOf(value.Text, value.Location, stack)}");
                 continue;
             }
             var key = value.Text[ServicePrefix.Length..];
-            var other = stack.Services.Wanted.GetValueOrDefault(key) ?? stack.Services.Disabled.GetValueOrDefault(key);
+            var other = stack.Services.Enabled.GetValueOrDefault(key) ?? stack.Services.Disabled.GetValueOrDefault(key);
             if (other is null || !other.Has(Key))
-                build.Error(ContextsKey, $"{Shown.Short(key)} is not a service with a build section", value.Place);
+                build.Error(ContextsKey, $"{Excerpt.Of(key)} is not a service with a build section", value.Location);
             else if (dependents.Contains(other))
-                build.Error(ContextsKey, $"the build of service {key} depends on itself", value.Place);
+                build.Error(ContextsKey, $"the build of service {key} depends on itself", value.Location);
             else if (BuildOf(other, ServiceContainer.Image(key, other, stack)) is { } planned)
             {
                 bases.Add(planned);
@@ -104,7 +104,7 @@ internal static class ServiceBuild
         if (build.Text("dockerfile") is { } file)
             yield return $"--file={(IsRemote(context) ? file : Path.Combine(context, file))}";
         foreach (var (name, value) in build.Pairs("args"))
-            if ((value.IsNull ? stack.Reading.Inherit(build, name, value.Place) : value.Text) is { } text)
+            if ((value.IsNull ? stack.Project.Inherit(build, name, value.Location) : value.Text) is { } text)
                 yield return $"--build-arg={name}={text}";
         foreach (var (name, value) in build.Pairs("labels"))
             yield return $"--label={name}={(value.IsNull ? "" : value.Text)}";
@@ -123,7 +123,7 @@ internal static class ServiceBuild
             if (host is YamlText line)
                 yield return $"--add-host={line.Text.Replace('=', ':')}";
             else
-                build.Error("extra_hosts", "expected NAME:ADDRESS", host.Place);
+                build.Error("extra_hosts", "expected NAME:ADDRESS", host.Location);
         var platforms = build.List("platforms") ?? [];
         if (platforms.Count > 1)
             build.Error("platforms", "a pushed image has one platform: use a registry for multi-platform images");

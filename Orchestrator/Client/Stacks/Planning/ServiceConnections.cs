@@ -29,7 +29,7 @@ internal sealed class ServiceConnections
         if (ports is not null)
             service.Warning("ports", mode == "host"
                 ? "has no effect: with network_mode: host, the task already uses the node's ports"
-                : $"has no effect with network_mode: {Shown.Short(mode)}");
+                : $"has no effect with network_mode: {Excerpt.Of(mode)}");
         if (NodeLocal.Contains(mode))
             return new ServiceConnections { Attachments = [new NetworkAttachmentDto { Target = mode }] };
         var other = mode[ServicePrefix.Length..];
@@ -38,7 +38,7 @@ internal sealed class ServiceConnections
             service.Error(Mode, problem);
             return new ServiceConnections();
         }
-        var label = KeyValuePair.Create(ServiceOptions.NetworkFrom.Label, stack.Marks.HostNameOf(other));
+        var label = KeyValuePair.Create(ServiceOptions.NetworkFrom.Label, stack.Naming.HostNameOf(other));
         return new ServiceConnections { Labels = [label] };
     }
 
@@ -46,7 +46,7 @@ internal sealed class ServiceConnections
     public static IEnumerable<string> NetworksOf(Section service)
     {
         if (ListsNetworks(service))
-            return service.Parts(Networks).Select(network => network.Key);
+            return service.Children(Networks).Select(network => network.Key);
         return service.Text(Mode) is { } mode && IsSupported(mode) ? [] : [StackNetworks.Default];
     }
 
@@ -64,31 +64,31 @@ internal sealed class ServiceConnections
         var problem = hasNetworks
             ? "it cannot be combined with networks. Remove one of the two keys"
             : "the supported values are host, none, bridge and service:NAME";
-        service.Warning(Mode, $"{Shown.Short(mode)} has no effect: {problem}");
+        service.Warning(Mode, $"{Excerpt.Of(mode)} has no effect: {problem}");
         return false;
     }
 
     private static IReadOnlyList<NetworkAttachmentDto> Attach(string key, Section service, Stack stack)
     {
         var attachments = new List<NetworkAttachmentDto>();
-        foreach (var (network, options) in service.Parts(Networks))
+        foreach (var (network, options) in service.Children(Networks))
         {
             var aliases = options.List("aliases");
             var driverOptions = options.Map("driver_opts");
-            foreach (var single in new[] { "ipv4_address", "ipv6_address", "link_local_ips", "mac_address" })
-                options.Ignore(single, "the managers assign the addresses of tasks. Use the service name to reach "
+            foreach (var addressKey in new[] { "ipv4_address", "ipv6_address", "link_local_ips", "mac_address" })
+                options.Ignore(addressKey, "the managers assign the addresses of tasks. Use the service name to reach "
                     + "them");
-            foreach (var local in new[] { "priority", "gw_priority", "interface_name" })
-                options.Ignore(local, "nodes attach the networks of a task in order of name");
+            foreach (var orderKey in new[] { "priority", "gw_priority", "interface_name" })
+                options.Ignore(orderKey, "nodes attach the networks of a task in order of name");
             options.Close();
-            if (stack.Networks.Use(network, options.Place, service.At(Networks)) is { } name)
+            if (stack.Networks.Use(network, options.Location, service.PathOf(Networks)) is { } name)
                 attachments.Add(Attach(name, key, aliases, stack.Services.Aliases.Of(key, network), driverOptions));
         }
         if (!ListsNetworks(service)
-            && stack.Networks.Use(StackNetworks.Default, service.Place, service.Path) is { } common)
-            attachments.Add(Attach(common, key, null, stack.Services.Aliases.Of(key, StackNetworks.Default), null));
-        foreach (var same in attachments.GroupBy(entry => entry.Target).Where(group => group.Count() > 1))
-            service.Error(Networks, $"{same.Count()} entries refer to the network {same.Key}: keep only one");
+            && stack.Networks.Use(StackNetworks.Default, service.Location, service.Path) is { } defaultName)
+            attachments.Add(Attach(defaultName, key, null, stack.Services.Aliases.Of(key, StackNetworks.Default), null));
+        foreach (var duplicates in attachments.GroupBy(entry => entry.Target).Where(group => group.Count() > 1))
+            service.Error(Networks, $"{duplicates.Count()} entries refer to the network {duplicates.Key}: keep only one");
         return [.. attachments.OrderBy(attachment => attachment.Target, StringComparer.Ordinal)];
     }
 

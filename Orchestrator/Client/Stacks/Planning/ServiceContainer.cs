@@ -17,12 +17,12 @@ internal static class ServiceContainer
         return new ContainerSpecDto
         {
             Image = Image(key, service, stack),
-            Labels = stack.Marks.Label(Labels(service, stack.Reading)),
+            Labels = stack.Naming.Label(Labels(service, stack.Project)),
             // The API cannot distinguish an empty list from null; one empty string clears the image's entrypoint.
-            Command = Words(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),
-            Args = Words(service, "command"),
+            Command = CommandLine(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),
+            Args = CommandLine(service, "command"),
             Hostname = service.Text("hostname"),
-            Env = ServiceVariables.Of(service, stack.Reading),
+            Env = ServiceVariables.Of(service, stack.Project),
             Dir = service.Text("working_dir"),
             User = service.Text("user"),
             Groups = service.List("group_add"),
@@ -33,14 +33,14 @@ internal static class ServiceContainer
             OpenStdin = service.Flag("stdin_open") ?? false,
             ReadOnly = service.Flag("read_only") ?? false,
             Mounts = new ServiceMounts(service, stack).All(),
-            Healthcheck = service.Part("healthcheck") is { } health ? Health(health) : null,
+            Healthcheck = service.Child("healthcheck") is { } health ? Health(health) : null,
             Hosts = Hosts(service),
             DnsConfig = Dns(service),
             Sysctls = service.Map("sysctls"),
             CapabilityAdd = added.IsEmpty ? null : added,
             CapabilityDrop = dropped.IsEmpty ? null : dropped,
             Ulimits = Ulimits(service),
-            OomScoreAdj = service.Whole("oom_score_adj", least: -1000) ?? 0,
+            OomScoreAdj = service.Integer("oom_score_adj", min: -1000) ?? 0,
         };
     }
 
@@ -63,7 +63,7 @@ internal static class ServiceContainer
             return text;
         if (!ImageName.TryParse(text, out var image))
         {
-            service.Error("image", $"\"{Shown.Short(text)}\" is not a valid image name: use a lowercase name such as "
+            service.Error("image", $"\"{Excerpt.Of(text)}\" is not a valid image name: use a lowercase name such as "
                 + "nginx:1.27 or registry.example/team/app:2");
             return null;
         }
@@ -75,10 +75,10 @@ internal static class ServiceContainer
         };
     }
 
-    private static SortedDictionary<string, string> Labels(Section service, StackSources reading)
+    private static SortedDictionary<string, string> Labels(Section service, ProjectSources project)
     {
         var labels = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, value) in ServiceVariables.FromFiles(service, "label_file", reading))
+        foreach (var (name, value) in ServiceVariables.FromFiles(service, "label_file", project))
             labels[name] = value ?? "";
         foreach (var (name, value) in service.Map("labels") ?? ImmutableSortedDictionary<string, string>.Empty)
             labels[name] = value;
@@ -86,7 +86,7 @@ internal static class ServiceContainer
     }
 
     /// <summary>A string is split by shell rules; a list is used unchanged.</summary>
-    public static IReadOnlyList<string>? Words(Section service, string key)
+    public static IReadOnlyList<string>? CommandLine(Section service, string key)
     {
         if (service.Find(key) is not YamlText text)
             return service.List(key);
@@ -103,20 +103,20 @@ internal static class ServiceContainer
 
     private static HealthcheckDto Health(Section health)
     {
-        var isOff = health.Flag("disable") ?? false;
+        var isDisabled = health.Flag("disable") ?? false;
         var test = health.Find("test") is YamlText line ? ["CMD-SHELL", line.Text] : health.List("test");
-        if (isOff && test is not null)
+        if (isDisabled && test is not null)
             health.Error("disable", "cannot be combined with test: remove one of the two keys");
         if (test is not (null or ["NONE" or "CMD" or "CMD-SHELL", ..]))
             health.Error("test", "the list must start with CMD, CMD-SHELL or NONE, as in [\"CMD\", \"pg_isready\"]");
         var planned = new HealthcheckDto
         {
-            Test = isOff ? ["NONE"] : test,
+            Test = isDisabled ? ["NONE"] : test,
             Interval = health.Duration("interval") ?? 0,
             Timeout = health.Duration("timeout") ?? 0,
             StartPeriod = health.Duration("start_period") ?? 0,
             StartInterval = health.Duration("start_interval") ?? 0,
-            Retries = (int)Math.Min(int.MaxValue, health.Whole("retries") ?? 0),
+            Retries = (int)Math.Min(int.MaxValue, health.Integer("retries") ?? 0),
         };
         health.Close();
         return planned;
@@ -130,13 +130,13 @@ internal static class ServiceContainer
         foreach (var item in service.Find(key) is { } hosts ? ShortForms.Hosts(hosts).Items : [])
         {
             if (item is not YamlText text)
-                service.Error(key, $"expected a string, but found {Shown.Kind(item)}", item.Place);
+                service.Error(key, $"expected a string, but found {Excerpt.Kind(item)}", item.Location);
             else if (ShortHost.Of(text.Text) is { Name.Length: > 0 } host && host.Addresses.All(address =>
                 address == ContainerSpecDto.HostGateway || IPAddress.TryParse(address, out _)))
                 lines.AddRange(host.Addresses.Select(address => $"{address} {host.Name}"));
             else
                 service.Error(
-                    key, $"\"{Shown.Short(text.Text)}\": expected NAME:ADDRESS, such as db:10.0.0.5", text.Place);
+                    key, $"\"{Excerpt.Of(text.Text)}\": expected NAME:ADDRESS, such as db:10.0.0.5", text.Location);
         }
         return lines.Count > 0 ? lines : null;
     }
@@ -162,14 +162,14 @@ internal static class ServiceContainer
     private static List<UlimitDto>? Ulimits(Section service)
     {
         const string key = "ulimits";
-        if (service.Find(key) is not { } value || service.Of(value, service.At(key)) is not { } limits)
+        if (service.Find(key) is not { } value || service.Of(value, service.PathOf(key)) is not { } limits)
             return null;
         var planned = new List<UlimitDto>();
         foreach (var entry in limits.Entries.OrderBy(entry => entry.Key, StringComparer.Ordinal))
         {
-            var both = entry.Value is YamlText ? limits.Whole(entry.Key, least: -1) : null;
-            var part = entry.Value is YamlText ? null : limits.Part(entry.Key);
-            var (soft, hard) = (both ?? part?.Whole("soft", least: -1), both ?? part?.Whole("hard", least: -1));
+            var both = entry.Value is YamlText ? limits.Integer(entry.Key, min: -1) : null;
+            var part = entry.Value is YamlText ? null : limits.Child(entry.Key);
+            var (soft, hard) = (both ?? part?.Integer("soft", min: -1), both ?? part?.Integer("hard", min: -1));
             part?.Close();
             if (part is not null && (soft is null || hard is null))
                 limits.Error(entry.Key, "both limits are required, as in { soft: 20000, hard: 40000 }");

@@ -11,17 +11,17 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal sealed class ServiceDeployment(Section service)
 {
     private readonly Section _deploy =
-        service.Part("deploy") ?? new Section(new YamlMap([], service.Place), service.At("deploy"), service.Problems);
+        service.Child("deploy") ?? new Section(new YamlMap([], service.Location), service.PathOf("deploy"), service.Problems);
 
     public Section Section => _deploy;
 
     public IReadOnlyDictionary<string, string>? Labels => _deploy.Map("labels");
 
-    public string? EndpointMode => _deploy.Word("endpoint_mode", "vip", "dnsrr");
+    public string? EndpointMode => _deploy.Choice("endpoint_mode", "vip", "dnsrr");
 
     public ServiceModeDto Mode()
     {
-        var mode = _deploy.Word("mode", ModeNames.All) ?? ModeNames.Replicated;
+        var mode = _deploy.Choice("mode", ModeNames.All) ?? ModeNames.Replicated;
         var replicas = Either(_deploy.Count("replicas"), "replicas", service.Count, "scale");
         if (replicas is not null && mode is ModeNames.Global or ModeNames.GlobalJob)
             _deploy.Error("replicas", $"mode {mode} runs one task on every node: remove replicas");
@@ -39,16 +39,16 @@ internal sealed class ServiceDeployment(Section service)
 
     public UpdateConfigDto? Update(string key, params string[] onFailure)
     {
-        if (_deploy.Part(key) is not { } update)
+        if (_deploy.Child(key) is not { } update)
             return null;
         var planned = new UpdateConfigDto
         {
             Parallelism = update.Count("parallelism") ?? 1,
             Delay = update.Duration("delay") ?? 0,
-            FailureAction = update.Word("failure_action", onFailure),
+            FailureAction = update.Choice("failure_action", onFailure),
             Monitor = update.Duration("monitor") ?? 0,
             MaxFailureRatio = update.Ratio("max_failure_ratio") ?? 0,
-            Order = update.Word("order", "stop-first", "start-first") ?? "",
+            Order = update.Choice("order", "stop-first", "start-first") ?? "",
         };
         update.Close();
         return planned;
@@ -57,13 +57,13 @@ internal sealed class ServiceDeployment(Section service)
     public RestartPolicyDto? Restart()
     {
         var shortForm = service.Read("restart", ParseRestart);
-        if (_deploy.Part("restart_policy") is not { } policy)
+        if (_deploy.Child("restart_policy") is not { } policy)
             return shortForm is { } simple
                 ? new RestartPolicyDto { Condition = simple.Condition, MaxAttempts = simple.Attempts }
                 : null;
         var planned = new RestartPolicyDto
         {
-            Condition = policy.Word("condition", "none", "on-failure", "any"),
+            Condition = policy.Choice("condition", "none", "on-failure", "any"),
             Delay = policy.Duration("delay"),
             MaxAttempts = policy.Count("max_attempts"),
             Window = policy.Duration("window"),
@@ -88,7 +88,7 @@ internal sealed class ServiceDeployment(Section service)
 
     public PlacementDto? Placement()
     {
-        var block = _deploy.Part("placement");
+        var block = _deploy.Child("placement");
         var placement = new PlacementDto
         {
             Constraints = block?.List("constraints"),
@@ -102,27 +102,27 @@ internal sealed class ServiceDeployment(Section service)
 
     public ResourcesDto? Resources()
     {
-        var resources = _deploy.Part("resources");
-        var (max, least) = (resources?.Part("limits"), resources?.Part("reservations"));
+        var resources = _deploy.Child("resources");
+        var (max, reserved) = (resources?.Child("limits"), resources?.Child("reservations"));
         var limits = new ResourceLimitsDto
         {
             NanoCpus = Either(max?.Cpus("cpus"), "resources.limits.cpus", service.Cpus, "cpus") ?? 0,
             MemoryBytes = Either(max?.Bytes("memory"), "resources.limits.memory", service.Bytes, "mem_limit") ?? 0,
             Pids = Either(
-                max?.Whole("pids", least: -1), "resources.limits.pids", key => service.Whole(key, least: -1),
+                max?.Integer("pids", min: -1), "resources.limits.pids", key => service.Integer(key, min: -1),
                 "pids_limit") ?? 0,
         };
         limits.Pids = Math.Max(0, limits.Pids);
         var reservations = new NodeResourcesDto
         {
-            NanoCpus = least?.Cpus("cpus") ?? 0,
+            NanoCpus = reserved?.Cpus("cpus") ?? 0,
             MemoryBytes = Either(
-                least?.Bytes("memory"), "resources.reservations.memory", service.Bytes, "mem_reservation") ?? 0,
-            GenericResources = least is null ? null : Generic(least),
+                reserved?.Bytes("memory"), "resources.reservations.memory", service.Bytes, "mem_reservation") ?? 0,
+            GenericResources = reserved is null ? null : Generic(reserved),
         };
-        least?.Ignore("devices", "declare a generic resource on the nodes, and use generic_resources: "
+        reserved?.Ignore("devices", "declare a generic resource on the nodes, and use generic_resources: "
             + "[{ discrete_resource_spec: { kind: gpu, value: 1 } }]");
-        foreach (var section in new[] { max, least, resources })
+        foreach (var section in new[] { max, reserved, resources })
             section?.Close();
         var (hasLimits, hasReservations) = (limits != new ResourceLimitsDto(), reservations != new NodeResourcesDto());
         return !hasLimits && !hasReservations ? null : new ResourcesDto
@@ -139,7 +139,7 @@ internal sealed class ServiceDeployment(Section service)
     {
         var preferences = new List<PlacementPreferenceDto>();
         foreach (var item in placement.Items("preferences"))
-            if (placement.Of(item, placement.At("preferences")) is { } preference)
+            if (placement.Of(item, placement.PathOf("preferences")) is { } preference)
             {
                 var spread = new SpreadDto { SpreadDescriptor = preference.Text("spread") };
                 preferences.Add(new PlacementPreferenceDto { Spread = spread });
@@ -154,12 +154,12 @@ internal sealed class ServiceDeployment(Section service)
         var resources = new List<GenericResourceDto>();
         foreach (var item in reservations.Items(key))
         {
-            var outer = reservations.Of(item, reservations.At(key));
-            if (outer?.Part("discrete_resource_spec") is { } resource)
+            var outer = reservations.Of(item, reservations.PathOf(key));
+            if (outer?.Child("discrete_resource_spec") is { } resource)
             {
                 var spec = new DiscreteResourceDto
                 {
-                    Kind = resource.Text("kind"), Value = resource.Whole("value") ?? 0,
+                    Kind = resource.Text("kind"), Value = resource.Integer("value") ?? 0,
                 };
                 if (spec.Value > 0)
                     resources.Add(new GenericResourceDto { DiscreteResourceSpec = spec });
@@ -177,18 +177,18 @@ internal sealed class ServiceDeployment(Section service)
         _ => new PlatformDto { Os = "linux", Architecture = text },
     };
 
-    private static SimpleRestart ParseRestart(string text) => text.Split(':') switch
+    private static ShortRestart ParseRestart(string text) => text.Split(':') switch
     {
-        ["no" or "false"] => new SimpleRestart("none", null),
-        ["always" or "unless-stopped"] => new SimpleRestart("any", null),
-        ["on-failure"] => new SimpleRestart("on-failure", null),
+        ["no" or "false"] => new ShortRestart("none", null),
+        ["always" or "unless-stopped"] => new ShortRestart("any", null),
+        ["on-failure"] => new ShortRestart("on-failure", null),
         ["on-failure", var max]
             when ulong.TryParse(max, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts) =>
-            new SimpleRestart("on-failure", attempts),
+            new ShortRestart("on-failure", attempts),
         _ => throw new FormatException("expected no, always, unless-stopped, on-failure or on-failure:3"),
     };
 
-    private readonly record struct SimpleRestart(string Condition, ulong? Attempts);
+    private readonly record struct ShortRestart(string Condition, ulong? Attempts);
 
     /// <summary>A setting that both <c>deploy</c> and the service itself can have. They must agree.</summary>
     private T? Either<T>(T? deployed, string deployPath, Func<string, T?> read, string key) where T : struct

@@ -16,7 +16,7 @@ internal static class ServiceDomains
         var labels = spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
         // An error, not a warning: a site would be deployed without its password or allow-list.
         foreach (var (label, text) in spec.TaskTemplate!.ContainerSpec!.Labels ?? labels.Clear())
-            if ((GatewayRules.Owns(label) || label == NetworkPolicyOptions.AllowFrom.Label)
+            if ((GatewayRules.IsProxyOption(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
         // The preview may have to omit these labels, so the managers would validate them too late.
@@ -25,7 +25,7 @@ internal static class ServiceDomains
         labels = WithCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
         labels = GatewayOptions.RenameConfigs(labels, stack.Configs.NameInCluster);
         labels = GatewayOptions.RenameServices(
-            labels, name => stack.Services.Defines(name) ? stack.Marks.HostNameOf(name) : name);
+            labels, name => stack.Services.Defines(name) ? stack.Naming.HostNameOf(name) : name);
         CheckPasswords(labels, service, stack);
         CheckRoutes(labels, service, stack);
         return WithExposedPort(labels, spec, service);
@@ -36,7 +36,7 @@ internal static class ServiceDomains
         NetworkPolicyOptions.AllowFrom.Read(labels) is { IsEmpty: false } callers
             ? labels.SetItem(NetworkPolicyOptions.AllowFrom.Label, string.Join(',', callers.Select(caller =>
                 caller is { Namespace: null, IsNone: false } && stack.Services.Defines(caller.Service)
-                    ? caller with { Service = stack.Marks.HostNameOf(caller.Service) }
+                    ? caller with { Service = stack.Naming.HostNameOf(caller.Service) }
                     : caller)))
             : labels;
 
@@ -44,7 +44,7 @@ internal static class ServiceDomains
     private static void CheckPasswords(ImmutableSortedDictionary<string, string> labels, Section service, Stack stack)
     {
         foreach (var name in GatewayOptions.PasswordFilesOf(labels).Distinct())
-            if (stack.Secrets.Wanted.FirstOrDefault(f => f.Name == name)?.Request?.Data is { IsEmpty: false } data
+            if (stack.Secrets.Planned.FirstOrDefault(f => f.Name == name)?.Request?.Data is { IsEmpty: false } data
                 && HtpasswdFile.Problem(data.Span) is { } problem)
                 service.Error(Labels, $"{GatewayOptions.BasicAuth.Label}: secret {name}: {problem}");
     }
@@ -96,7 +96,7 @@ internal static class ServiceDomains
         int[] ports = [.. parts[0].Split('-').Select(OptionTypes.ParsePort)];
         if (ports.Length <= 2 && !ports.Contains(0) && parts is [_] or [_, "tcp" or "udp" or "sctp"])
             return parts is [_] or [_, "tcp"] ? ports : [];
-        service.Error(Expose, $"\"{Shown.Short(text.Text)}\": expected a port, such as 8080 or 8080/tcp", text.Place);
+        service.Error(Expose, $"\"{Excerpt.Of(text.Text)}\": expected a port, such as 8080 or 8080/tcp", text.Location);
         return [];
     }
 }

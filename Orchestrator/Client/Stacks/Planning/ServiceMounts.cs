@@ -8,7 +8,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     private const string Volumes = "volumes";
     private const string Tmpfs = "tmpfs";
     private const string SharedMemory = "/dev/shm";
-    private const string OnNodes = "set the SELinux label of the directory on the nodes";
+    private const string SeLinuxAdvice = "set the SELinux label of the directory on the nodes";
 
     private static readonly string[] Propagations = ["private", "rprivate", "shared", "rshared", "slave", "rslave"];
 
@@ -18,7 +18,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     {
         var mounts = new List<MountDto>();
         foreach (var item in service.Items(Volumes))
-            if ((item is YamlText text ? Short(text) : ParseLong(item)) is { } mount)
+            if ((item is YamlText text ? ParseShort(text) : ParseLong(item)) is { } mount)
                 mounts.Add(mount);
         mounts.AddRange(service.Texts(Tmpfs).Select(TmpfsOf));
         if (service.Bytes("shm_size") is { } size)
@@ -28,25 +28,25 @@ internal sealed class ServiceMounts(Section service, Stack stack)
 
     private static bool IsPath(string source) => source is ['.' or '/' or '~', ..];
 
-    private MountDto? Short(YamlText text)
+    private MountDto? ParseShort(YamlText text)
     {
-        var written = ShortMount.Of(text.Text);
-        var mount = written.Source.Length == 0
-            ? new MountDto { Type = "volume", Target = written.Target }
-            : Create(IsPath(written.Source) ? "bind" : "volume", written.Source, written.Target, text.Place);
-        if (written.Target is not ['/' or '{', ..])
-            Error(text.Place, $"\"{Shown.Short(written.Target)}\" is not an absolute path in the container: use a "
+        var spec = ShortMount.Of(text.Text);
+        var mount = spec.Source.Length == 0
+            ? new MountDto { Type = "volume", Target = spec.Target }
+            : Create(IsPath(spec.Source) ? "bind" : "volume", spec.Source, spec.Target, text.Location);
+        if (spec.Target is not ['/' or '{', ..])
+            Error(text.Location, $"\"{Excerpt.Of(spec.Target)}\" is not an absolute path in the container: use a "
                 + "value such as data:/var/lib/data");
-        foreach (var option in written.Options.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var option in spec.Options.Split(',', StringSplitOptions.RemoveEmptyEntries))
             if (mount is not null)
-                Apply(option, mount, text.Place);
+                Apply(option, mount, text.Location);
         if (mount is { Type: "bind", Source: { } source } && !source.Contains("{{", StringComparison.Ordinal)
             && stack.ProjectPaths.ContainsKey(source))
             stack.LocalFolders.Add(source);
         return mount;
     }
 
-    private void Apply(string option, MountDto mount, ComposePlace place)
+    private void Apply(string option, MountDto mount, SourceLocation location)
     {
         switch (option)
         {
@@ -62,7 +62,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             case "z" when mount.Type == "volume": // the engine's default for volumes
                 return;
             case "z" or "Z":
-                service.Warning(Volumes, $"z or Z has no effect: {OnNodes}", place);
+                service.Warning(Volumes, $"z or Z has no effect: {SeLinuxAdvice}", location);
                 return;
             case var _ when mount.Type == "bind" && Propagations.Contains(option):
                 mount.BindOptions = new BindOptionsDto { Propagation = option };
@@ -71,7 +71,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
                 mount.Consistency = option;
                 return;
             default:
-                Error(place, $"\"{Shown.Short(option)}\" is not a valid {mount.Type} option: expected one of ro, rw, "
+                Error(location, $"\"{Excerpt.Of(option)}\" is not a valid {mount.Type} option: expected one of ro, rw, "
                     + (mount.Type == "bind" ? string.Join(", ", Propagations) : "nocopy"));
                 return;
         }
@@ -79,30 +79,30 @@ internal sealed class ServiceMounts(Section service, Stack stack)
 
     private MountDto? ParseLong(YamlValue item)
     {
-        if (service.Of(item, service.At(Volumes)) is not { } part)
+        if (service.Of(item, service.PathOf(Volumes)) is not { } part)
             return null;
-        var type = part.Word("type", "volume", "bind", Tmpfs);
+        var type = part.Choice("type", "volume", "bind", Tmpfs);
         var (source, target) = (part.Text("source"), part.Text("target"));
         var readOnly = part.Flag("read_only");
         var consistency = part.Text("consistency");
-        var (bind, volume, memory) = (part.Part("bind"), part.Part("volume"), part.Part(Tmpfs));
+        var (bind, volume, tmpfs) = (part.Child("bind"), part.Child("volume"), part.Child(Tmpfs));
         part.Close();
         if (type is null && !part.Has("type"))
-            Error(item.Place, "type is missing: specify volume, bind or tmpfs");
+            Error(item.Location, "type is missing: specify volume, bind or tmpfs");
         if (target is null)
-            Error(item.Place, "target is missing: specify the path in the container");
+            Error(item.Location, "target is missing: specify the path in the container");
         if (type == "bind" && string.IsNullOrEmpty(source))
-            Error(item.Place, "source is missing: specify the path on the nodes");
+            Error(item.Location, "source is missing: specify the path on the nodes");
         if (type == Tmpfs && source is not null)
             part.Error("source", "a tmpfs mount has no source: remove this key");
-        foreach (var (key, options) in new[] { ("bind", bind), ("volume", volume), (Tmpfs, memory) })
+        foreach (var (key, options) in new[] { ("bind", bind), ("volume", volume), (Tmpfs, tmpfs) })
             if (type is not null && options is not null && key != type)
                 part.Error(key, $"these options do not apply to type: {type}");
         if (type is null || target is null)
             return null;
         var mount = string.IsNullOrEmpty(source)
             ? new MountDto { Type = type, Target = target }
-            : Create(type, source, target, part.PlaceOf("source"));
+            : Create(type, source, target, part.LocationOf("source"));
         if (mount is null)
             return null;
         if (readOnly == false)
@@ -111,46 +111,46 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         mount.Consistency = consistency;
         mount.BindOptions = bind is null ? null : Bind(bind);
         mount.VolumeOptions = volume is null ? mount.VolumeOptions : Volume(volume, mount.VolumeOptions);
-        mount.TmpfsOptions = memory is null ? null : TmpfsOf(memory);
+        mount.TmpfsOptions = tmpfs is null ? null : TmpfsOf(tmpfs);
         return mount;
     }
 
-    private MountDto? Create(string type, string source, string target, ComposePlace place)
+    private MountDto? Create(string type, string source, string target, SourceLocation location)
     {
         if (type == "bind")
         {
-            var path = source[0] == '/' ? source : stack.Reading.Sources.FullPath(source, place.Source.Folder);
-            AddProjectPath(path, source, place);
+            var path = source[0] == '/' ? source : stack.Project.Sources.FullPath(source, location.Source.Folder);
+            AddProjectPath(path, source, location);
             return new MountDto { Type = type, Source = path, Target = target };
         }
-        if (stack.Volumes.Find(source, place, service.At(Volumes)) is not { } volume)
+        if (stack.Volumes.Find(source, location, service.PathOf(Volumes)) is not { } volume)
             return null;
         if (volume.Options.DriverConfig?.Options?.GetValueOrDefault("device") is ['/', ..] device)
-            AddProjectPath(device, device, place);
+            AddProjectPath(device, device, location);
         return new MountDto { Type = type, Source = volume.Name, Target = target, VolumeOptions = volume.Options };
     }
 
     /// <summary>An absolute path inside the project counts too: that is what <c>${PWD}/data</c> becomes.</summary>
-    private void AddProjectPath(string path, string written, ComposePlace place)
+    private void AddProjectPath(string path, string spec, SourceLocation location)
     {
-        var isInside = path != "/" && $"{path}/".StartsWith(place.Source.Folder + "/", StringComparison.Ordinal);
-        if ((written[0] != '/' || isInside) && !path.Contains(".Node.", StringComparison.Ordinal)
+        var isInside = path != "/" && $"{path}/".StartsWith(location.Source.Folder + "/", StringComparison.Ordinal);
+        if ((spec[0] != '/' || isInside) && !path.Contains(".Node.", StringComparison.Ordinal)
             && !path.Contains('\0', StringComparison.Ordinal))
-            stack.ProjectPaths[path] = written;
+            stack.ProjectPaths[path] = spec;
     }
 
     private static BindOptionsDto Bind(Section bind)
     {
-        var recursive = bind.Word("recursive", "enabled", "disabled", "writable", "readonly");
+        var recursive = bind.Choice("recursive", "enabled", "disabled", "writable", "readonly");
         var options = new BindOptionsDto
         {
-            Propagation = bind.Word("propagation", Propagations),
+            Propagation = bind.Choice("propagation", Propagations),
             CreateMountpoint = bind.Flag("create_host_path") ?? false,
             NonRecursive = recursive == "disabled",
             ReadOnlyNonRecursive = recursive == "writable",
             ReadOnlyForceRecursive = recursive == "readonly",
         };
-        bind.Ignore("selinux", OnNodes);
+        bind.Ignore("selinux", SeLinuxAdvice);
         bind.Close();
         return options;
     }
@@ -170,14 +170,14 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         };
     }
 
-    private static TmpfsOptionsDto TmpfsOf(Section memory)
+    private static TmpfsOptionsDto TmpfsOf(Section tmpfs)
     {
         var options = new TmpfsOptionsDto
         {
-            SizeBytes = memory.Bytes("size") ?? 0,
-            Mode = FileBits.Of(memory) ?? 0,
+            SizeBytes = tmpfs.Bytes("size") ?? 0,
+            Mode = FileModes.Of(tmpfs) ?? 0,
         };
-        memory.Close();
+        tmpfs.Close();
         return options;
     }
 
@@ -193,14 +193,14 @@ internal sealed class ServiceMounts(Section service, Stack stack)
                 if (option.StartsWith("size=", StringComparison.Ordinal))
                     options.SizeBytes = SizeSyntax.ParseBytes(option["size=".Length..]);
                 else if (option.StartsWith("mode=", StringComparison.Ordinal))
-                    options.Mode = FileBits.Parse(option["mode=".Length..]);
+                    options.Mode = FileModes.Parse(option["mode=".Length..]);
                 else
-                    service.Warning(Tmpfs, $"{Shown.Short(option)} has no effect: only size and mode are supported, "
-                        + "as in /run:size=64m,mode=1777", text.Place);
+                    service.Warning(Tmpfs, $"{Excerpt.Of(option)} has no effect: only size and mode are supported, "
+                        + "as in /run:size=64m,mode=1777", text.Location);
             }
             catch (FormatException e)
             {
-                service.Error(Tmpfs, e.Message, text.Place);
+                service.Error(Tmpfs, e.Message, text.Location);
             }
         return TmpfsOf(target, options);
     }
@@ -212,5 +212,5 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         TmpfsOptions = options == new TmpfsOptionsDto() ? null : options,
     };
 
-    private void Error(ComposePlace place, string text) => service.Error(Volumes, text, place);
+    private void Error(SourceLocation location, string text) => service.Error(Volumes, text, location);
 }

@@ -11,9 +11,9 @@ internal static class ServiceOrder
 
     public static IEnumerable<KeyValuePair<string, string>> Labels(Section service, Stack stack)
     {
-        var waits = string.Join(',', Dependencies(service, stack));
-        if (waits.Length > 0)
-            yield return KeyValuePair.Create(ServiceOptions.DependsOn.Label, waits);
+        var dependencies = string.Join(',', Dependencies(service, stack));
+        if (dependencies.Length > 0)
+            yield return KeyValuePair.Create(ServiceOptions.DependsOn.Label, dependencies);
         var sources = string.Join(',', Sources(service, stack));
         if (sources.Length > 0)
             yield return KeyValuePair.Create(ServiceOptions.VolumesFrom.Label, sources);
@@ -22,7 +22,7 @@ internal static class ServiceOrder
     /// <summary>The services whose successful completion another service waits for.</summary>
     public static HashSet<string> OneShots(ServiceSelection services) =>
     [
-        .. services.Wanted.Values.SelectMany(service => service.Parts(DependsOn))
+        .. services.Enabled.Values.SelectMany(service => service.Children(DependsOn))
             .Where(entry => ConditionOf(entry.Value) == Completed).Select(entry => entry.Key),
     ];
 
@@ -31,7 +31,7 @@ internal static class ServiceOrder
     {
         var sorted = ImmutableArray.CreateBuilder<string>();
         var seen = new Dictionary<string, bool>(StringComparer.Ordinal);
-        foreach (var key in services.Wanted.Keys)
+        foreach (var key in services.Enabled.Keys)
             Visit(key);
         return sorted.ToImmutable();
 
@@ -40,12 +40,12 @@ internal static class ServiceOrder
             if (seen.TryGetValue(key, out var isDone))
             {
                 if (!isDone)
-                    services.Wanted[key].Error(DependsOn, $"dependency cycle: {key} depends on itself");
+                    services.Enabled[key].Error(DependsOn, $"dependency cycle: {key} depends on itself");
                 return;
             }
             seen[key] = false;
-            foreach (var (other, _) in services.Wanted[key].Parts(DependsOn))
-                if (services.Wanted.ContainsKey(other))
+            foreach (var (other, _) in services.Enabled[key].Children(DependsOn))
+                if (services.Enabled.ContainsKey(other))
                     Visit(other);
             seen[key] = true;
             sorted.Add(key);
@@ -53,28 +53,28 @@ internal static class ServiceOrder
     }
 
     private static string? ConditionOf(Section options) =>
-        options.Word("condition", "service_started", "service_healthy", Completed);
+        options.Choice("condition", "service_started", "service_healthy", Completed);
 
     private static IEnumerable<string> Dependencies(Section service, Stack stack)
     {
-        foreach (var (other, options) in service.Parts(DependsOn))
+        foreach (var (other, options) in service.Children(DependsOn))
         {
             var condition = ConditionOf(options);
             var isRequired = options.Flag("required") ?? true;
             options.Ignore("restart", "a service keeps running when its dependency restarts");
             options.Close();
             // A task's own init containers and sidecars always start first.
-            if (stack.Services.OwnerOf(other) is { } owner && stack.Services.Wanted.GetValueOrDefault(owner) == service)
+            if (stack.Services.OwnerOf(other) is { } owner && stack.Services.Enabled.GetValueOrDefault(owner) == service)
                 continue;
             if (stack.Services.ProblemOf(other) is not { } problem)
-                yield return stack.Marks.HostNameOf(other) + (condition switch
+                yield return stack.Naming.HostNameOf(other) + (condition switch
                 {
                     "service_healthy" => ":healthy",
                     Completed => ":completed",
                     _ => "",
                 });
             else if (isRequired)
-                service.Warning(DependsOn, $"has no effect: {problem}", options.Place);
+                service.Warning(DependsOn, $"has no effect: {problem}", options.Location);
         }
     }
 
@@ -88,7 +88,7 @@ internal static class ServiceOrder
             else if (stack.Services.ProblemOf(parts[0]) is { } problem)
                 service.Error(VolumesFrom, problem);
             else
-                yield return stack.Marks.HostNameOf(parts[0]) + (parts is [_, "ro"] ? ":ro" : "");
+                yield return stack.Naming.HostNameOf(parts[0]) + (parts is [_, "ro"] ? ":ro" : "");
         }
     }
 }

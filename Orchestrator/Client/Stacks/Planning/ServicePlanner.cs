@@ -8,7 +8,7 @@ internal static class ServicePlanner
 {
     public static PlannedService Plan(string key, Section service, Stack stack)
     {
-        StackNaming.CheckName(stack.Marks.HostNameOf(key), service);
+        StackNaming.CheckName(stack.Naming.HostNameOf(key), service);
         StackNaming.CheckUnique(key, service, stack.Services.Defines);
         var (container, options) = Container(key, service, stack);
         var deployment = new ServiceDeployment(service);
@@ -16,8 +16,8 @@ internal static class ServicePlanner
         var order = ServiceOrder.Labels(service, stack);
         var spec = new ServiceSpecDto
         {
-            Name = stack.Marks.HostNameOf(key),
-            Labels = stack.Marks.Label(order.Concat(connections.Labels).Concat(options))
+            Name = stack.Naming.HostNameOf(key),
+            Labels = stack.Naming.Label(order.Concat(connections.Labels).Concat(options))
                 .SetItems(ServiceAutoscaling.Labels(service, deployment.Labels))
                 .SetItems(deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
                 .SetItem(StackLabels.Image, service.Text("image") ?? container.Image ?? ""),
@@ -30,7 +30,7 @@ internal static class ServicePlanner
                     : deployment.Restart(),
                 Placement = deployment.Placement(),
                 Networks = connections.Attachments,
-                LogDriver = service.Part("logging") is { } logging ? LogDriver(logging) : null,
+                LogDriver = service.Child("logging") is { } logging ? LogDriver(logging) : null,
             },
             Mode = deployment.Mode(),
             UpdateConfig = deployment.Update("update_config", "pause", "continue", "rollback"),
@@ -40,10 +40,10 @@ internal static class ServicePlanner
         spec.Labels = ServiceDomains.Complete(spec, service, stack);
         var build = ServiceBuild.Of(service, container.Image, stack);
         spec.TaskTemplate.Pod = ServicePod.Of(key, build?.Image, stack);
-        KeysWithoutEffect.Warn(service);
+        IgnoredKeys.Warn(service);
         deployment.Close();
         service.Close();
-        return new PlannedService(key, spec, service.Place) { Build = build };
+        return new PlannedService(key, spec, service.Location) { Build = build };
     }
 
     /// <returns>the container spec, and the option labels that the service's keys set</returns>
@@ -55,7 +55,7 @@ internal static class ServicePlanner
             new SecretReferenceDto { SecretName = file.Name, File = file.Target });
         container.Configs = References(stack.Configs.Of(service), file =>
             new ConfigReferenceDto { ConfigName = file.Name, File = file.Target });
-        var security = ServiceSecurity.Of(service, stack.Reading.Sources);
+        var security = ServiceSecurity.Of(service, stack.Project.Sources);
         container.Privileges = security.Privileges;
         var options = Pull(service, stack.Builds).Concat(security.Labels).Concat(ServicePreStop.Labels(service));
         return (container, options.ToImmutableSortedDictionary(StringComparer.Ordinal));

@@ -28,8 +28,8 @@ internal static class ServicePod
         if (members.Count == 0)
             return null;
         var containers = Sort(members, owner).Select(member => Plan(member, builtImage, stack)).ToList();
-        foreach (var twice in members.GroupBy(member => member.Name).Where(same => same.Count() > 1))
-            twice.Last().Service.Error(Key, $"another container of {owner} has the name {Shown.Short(twice.Key)}");
+        foreach (var duplicates in members.GroupBy(member => member.Name).Where(group => group.Count() > 1))
+            duplicates.Last().Service.Error(Key, $"another container of {owner} has the name {Excerpt.Of(duplicates.Key)}");
         return new PodDto { Containers = containers };
     }
 
@@ -49,14 +49,14 @@ internal static class ServicePod
                     member.Service.Error(DependsOn, $"dependency cycle: {member.Key} depends on itself");
                 return;
             }
-            foreach (var (other, options) in member.Service.Parts(DependsOn))
+            foreach (var (other, options) in member.Service.Children(DependsOn))
                 if (members.FirstOrDefault(candidate => candidate.Key == other) is { } sibling)
                     Visit(sibling);
                 else
                     member.Service.Error(DependsOn, other == owner
                         ? $"init containers and sidecars start before {owner}: remove this entry"
-                        : $"{Shown.Short(other)} is not in the pod of {owner}: move this entry to {owner}",
-                        options.Place);
+                        : $"{Excerpt.Of(other)} is not in the pod of {owner}: move this entry to {owner}",
+                        options.Location);
             sorted.Add(member);
         }
     }
@@ -68,7 +68,7 @@ internal static class ServicePod
         var (container, options) = ServicePlanner.Container(member.Key, service, stack);
         var labels = deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
         foreach (var label in labels.Keys.Where(label => !PerContainerOptions.Contains(label)))
-            deployment.Section.Error("labels", $"{Shown.Short(label)} {Misplaced(member)}");
+            deployment.Section.Error("labels", $"{Excerpt.Of(label)} {Misplaced(member)}");
         if (ServiceBuild.Of(service, container.Image, stack) is { } build && build.Image != builtImage)
             service.Error(ServiceBuild.Key, $"only the image of {member.Owner} can be built: use that image, or build "
                 + "this one with docker and send it with swarmnet image push");
@@ -82,7 +82,7 @@ internal static class ServicePod
         };
         service.Ignore(StackAliases.ContainerName, $"the container is reached by the names of {member.Owner}");
         service.Ignore(StackAliases.Links, $"set it in service {member.Owner}");
-        KeysWithoutEffect.Warn(service);
+        IgnoredKeys.Warn(service);
         deployment.Close();
         service.Close();
         return planned;
@@ -126,16 +126,16 @@ internal sealed record PodMember(string Key, Section Service, string Owner, stri
     /// <returns>null for an ordinary service</returns>
     public static PodMember? Read(string key, Section service)
     {
-        if (service.Part(ServicePod.Key) is not { } pod)
+        if (service.Child(ServicePod.Key) is not { } pod)
             return null;
         var member = new PodMember(
-            key, service, pod.Text("of") ?? "", pod.Word("kind", PodContainerDto.Init, PodContainerDto.Sidecar) ?? "",
+            key, service, pod.Text("of") ?? "", pod.Choice("kind", PodContainerDto.Init, PodContainerDto.Sidecar) ?? "",
             pod.Text("name") ?? key.ToLowerInvariant().Replace('_', '-').Replace('.', '-'));
         if (member.Owner.Length == 0 || !pod.Has("kind"))
             pod.Error("of and kind are required, as in { of: web, kind: sidecar }");
         if (member.Name is [] or ['-', ..] or [.., '-'] or { Length: > MaxNameLength } or PodNames.Main
             || !member.Name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
-            pod.Error("name", $"\"{Shown.Short(member.Name)}\" is not a valid container name: use at most "
+            pod.Error("name", $"\"{Excerpt.Of(member.Name)}\" is not a valid container name: use at most "
                 + $"{MaxNameLength} lower-case letters, digits and inner hyphens, and not \"{PodNames.Main}\"");
         pod.Close();
         return member;

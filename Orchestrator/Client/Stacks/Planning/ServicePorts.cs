@@ -19,12 +19,12 @@ internal static class ServicePorts
             {
                 if (item is YamlText text)
                     ports.AddRange(ParseShort(text, service));
-                else if (service.Of(item, service.At(Key)) is { } part)
+                else if (service.Of(item, service.PathOf(Key)) is { } part)
                     ports.AddRange(ParseLong(part));
             }
             catch (FormatException e)
             {
-                service.Error(Key, e.Message, item.Place);
+                service.Error(Key, e.Message, item.Location);
             }
             if (ports.Count > MaxPorts)
             {
@@ -38,19 +38,19 @@ internal static class ServicePorts
 
     private static IEnumerable<PortConfigDto> ParseShort(YamlText text, Section service)
     {
-        var written = ShortPort.Of(text.Text);
-        var protocol = ParseProtocol(written.Protocol);
-        var target = ParseRange(written.Target);
-        var published = written.Published.Length > 0 ? ParseRange(written.Published) : (PortRange?)null;
-        if (written.HostIp.Length > 0 && !IPAddress.TryParse(written.HostIp, out _))
-            throw new FormatException($"\"{Shown.Short(text.Text)}\" has too many parts: {Example}");
-        var address = written.HostIp.Length > 0 ? ParseAddress(written.HostIp) : "";
+        var spec = ShortPort.Of(text.Text);
+        var protocol = ParseProtocol(spec.Protocol);
+        var target = ParseRange(spec.Target);
+        var published = spec.Published.Length > 0 ? ParseRange(spec.Published) : (PortRange?)null;
+        if (spec.HostIp.Length > 0 && !IPAddress.TryParse(spec.HostIp, out _))
+            throw new FormatException($"\"{Excerpt.Of(text.Text)}\" has too many parts: {Example}");
+        var address = spec.HostIp.Length > 0 ? ParseAddress(spec.HostIp) : "";
         var isHostMode = IsSpecific(address);
         if (isHostMode)
-            service.Warning(Key, HostModeWarning(address), text.Place);
-        if (published is { } outside && target.Count > 1 && outside.Count != target.Count)
+            service.Warning(Key, HostModeWarning(address), text.Location);
+        if (published is { } external && target.Count > 1 && external.Count != target.Count)
             throw new FormatException(
-                $"{outside.Count} published ports do not match {target.Count} container ports");
+                $"{external.Count} published ports do not match {target.Count} container ports");
         return Enumerable.Range(0, published?.Count ?? target.Count).Select(i => new PortConfigDto
         {
             Protocol = protocol,
@@ -68,7 +68,7 @@ internal static class ServicePorts
             port.Text("target") ?? throw new FormatException("target is missing: specify the container port"));
         var published = port.Text("published") is { Length: > 0 } text and not "0" ? ParseRange(text) : default;
         var mode = Mode(port);
-        var address = port.Text("host_ip") is { Length: > 0 } written ? ParseAddress(written) : "";
+        var address = port.Text("host_ip") is { Length: > 0 } spec ? ParseAddress(spec) : "";
         if (mode != "host" && IsSpecific(address))
         {
             mode = "host";
@@ -102,7 +102,7 @@ internal static class ServicePorts
 
     private static string ParseAddress(string text) => IPAddress.TryParse(text, out var address)
         ? address.ToString()
-        : throw new FormatException($"host_ip: \"{Shown.Short(text)}\" is not a valid IP address");
+        : throw new FormatException($"host_ip: \"{Excerpt.Of(text)}\" is not a valid IP address");
 
     /// <summary>A specific address needs host mode, because the routing mesh listens on all addresses.</summary>
     private static bool IsSpecific(string address) => address is not ("" or "0.0.0.0" or "::");
@@ -115,7 +115,7 @@ internal static class ServicePorts
     {
         // An old manual documents "overlay", and Docker engines have always treated it as ingress.
         if (port.Text("mode") != "overlay")
-            return port.Word("mode", "ingress", "host") ?? "ingress";
+            return port.Choice("mode", "ingress", "host") ?? "ingress";
         port.Warning("mode", "overlay is not a valid mode, so ingress is used instead");
         return "ingress";
     }
@@ -125,12 +125,12 @@ internal static class ServicePorts
         "" or "tcp" => "tcp",
         "udp" => "udp",
         "sctp" => "sctp",
-        _ => throw new FormatException($"\"{Shown.Short(text)}\" is not a valid protocol: use tcp, udp or sctp"),
+        _ => throw new FormatException($"\"{Excerpt.Of(text)}\" is not a valid protocol: use tcp, udp or sctp"),
     };
 
     private static PortRange ParseRange(string text)
     {
-        var range = PortRange.Parse(Shown.Short(text), Example);
+        var range = PortRange.Parse(Excerpt.Of(text), Example);
         return range.Count <= MaxPorts
             ? range
             : throw new FormatException($"the range {text} has more than {MaxPorts} ports");

@@ -12,7 +12,7 @@ internal static class ServicePreStop
     /// <summary>An unsupported hook is only a warning, because version 0.2 deploys files with any hook.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Labels(Section service)
     {
-        var hooks = service.Items(Key).Select(item => service.Of(item, service.At(Key))).OfType<Section>().ToList();
+        var hooks = service.Items(Key).Select(item => service.Of(item, service.PathOf(Key))).OfType<Section>().ToList();
         if (hooks.Count == 0)
             return [];
         if (hooks is not [var hook] || hook.Entries.Any(entry => entry.Key != "command"))
@@ -20,7 +20,7 @@ internal static class ServicePreStop
             service.Warning(Key, "has no effect: only one hook is supported, with no other key than command");
             return [];
         }
-        if (ServiceContainer.Words(hook, "command") is not { } words)
+        if (ServiceContainer.CommandLine(hook, "command") is not { } words)
         {
             hook.Error("command is missing");
             return [];

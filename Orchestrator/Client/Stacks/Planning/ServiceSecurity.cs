@@ -30,14 +30,14 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
         foreach (var option in service.Texts(key))
             try
             {
-                var (place, folder) = (option.Place, option.Place.Source.Folder);
-                if (!options.Add(option.Text, path => sources.ReadText(sources.FullPath(path, folder), place)))
+                var (location, folder) = (option.Location, option.Location.Source.Folder);
+                if (!options.Add(option.Text, path => sources.ReadText(sources.FullPath(path, folder), location)))
                     service.Warning(
-                        key, $"\"{Shown.Short(option.Text)}\" has no effect: use {SecurityOptions.Known}", place);
+                        key, $"\"{Excerpt.Of(option.Text)}\" has no effect: use {SecurityOptions.Syntax}", location);
             }
             catch (FormatException e)
             {
-                service.Error(key, $"\"{Shown.Short(option.Text)}\": {e.Message}", option.Place);
+                service.Error(key, $"\"{Excerpt.Of(option.Text)}\": {e.Message}", option.Location);
             }
 
         return options;
@@ -50,14 +50,14 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
         var devices = new OrderedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var item in service.Items(key))
         {
-            if (((item as YamlText)?.Text ?? LongForm(service.Of(item, service.At(key)))) is not { } text)
+            if (((item as YamlText)?.Text ?? LongForm(service.Of(item, service.PathOf(key)))) is not { } text)
                 continue;
             if (HostDeviceMapping.Parse(text) is { } device)
                 devices[device.Target] = text;
             else if (text is [not '/', ..] && text.Contains('=', StringComparison.Ordinal))
-                service.Warning(key, $"the CDI device \"{Shown.Short(text)}\" has no effect: use a path", item.Place);
+                service.Warning(key, $"the CDI device \"{Excerpt.Of(text)}\" has no effect: use a path", item.Location);
             else
-                service.Error(key, $"\"{Shown.Short(text)}\": expected {HostDeviceMapping.Syntax}", item.Place);
+                service.Error(key, $"\"{Excerpt.Of(text)}\": expected {HostDeviceMapping.Syntax}", item.Location);
         }
 
         return string.Join(',', devices.Values);

@@ -16,8 +16,8 @@ internal sealed class ServiceSelection
     public ServiceSelection(Section root, ImmutableArray<string> profiles)
     {
         if (!root.Has("services"))
-            root.Problems.Error(root.Place, "no services are defined: add a top-level \"services\" section");
-        foreach (var (key, service) in root.Parts("services"))
+            root.Problems.Error(root.Location, "no services are defined: add a top-level \"services\" section");
+        foreach (var (key, service) in root.Children("services"))
         {
             _profiles[key] = [.. service.Texts(Profiles).Select(text => text.Text)];
             if (!_profiles[key].IsEmpty && !profiles.Contains(AllProfiles) && !_profiles[key].Intersect(profiles).Any())
@@ -46,7 +46,7 @@ internal sealed class ServiceSelection
     /// <returns>null unless the service is an init container or sidecar</returns>
     public string? OwnerOf(string key) => _members.Find(member => member.Key == key)?.Owner;
 
-    public IReadOnlyDictionary<string, Section> Wanted => _enabled;
+    public IReadOnlyDictionary<string, Section> Enabled => _enabled;
 
     /// <summary>The services whose profiles are not enabled.</summary>
     public IReadOnlyDictionary<string, Section> Disabled => _disabled;
@@ -60,9 +60,9 @@ internal sealed class ServiceSelection
         if (_enabled.ContainsKey(key))
             return null;
         if (OwnerOf(key) is { } owner)
-            return $"{key} is not a service of its own, but a container in the tasks of {Shown.Short(owner)}";
+            return $"{key} is not a service of its own, but a container in the tasks of {Excerpt.Of(owner)}";
         return _profiles.TryGetValue(key, out var profiles)
             ? $"service {key} is not enabled: it requires the profile {string.Join(" or ", profiles)}"
-            : $"service {Shown.Short(key)} is not defined. {Suggestions.DidYouMean(Shown.Short(key), _profiles.Keys)}";
+            : $"service {Excerpt.Of(key)} is not defined. {Suggestions.DidYouMean(Excerpt.Of(key), _profiles.Keys)}";
     }
 }

@@ -7,15 +7,15 @@ internal static class ServiceVariables
 {
     private const string EnvFile = "env_file";
 
-    public static IReadOnlyList<string>? Of(Section service, StackSources reading)
+    public static IReadOnlyList<string>? Of(Section service, ProjectSources project)
     {
-        var own = service.Pairs("environment").ToDictionary(
+        var inline = service.Pairs("environment").ToDictionary(
             pair => pair.Key,
-            pair => pair.Value.IsNull ? reading.Inherit(service, pair.Key, pair.Value.Place) : pair.Value.Text);
+            pair => pair.Value.IsNull ? project.Inherit(service, pair.Key, pair.Value.Location) : pair.Value.Text);
         var values = new SortedDictionary<string, string?>(StringComparer.Ordinal);
-        foreach (var (name, value) in FromFiles(service, EnvFile, reading, own).Where(pair => pair.Value is not null))
+        foreach (var (name, value) in FromFiles(service, EnvFile, project, inline).Where(pair => pair.Value is not null))
             values[name] = value;
-        foreach (var (name, value) in own)
+        foreach (var (name, value) in inline)
             values[name] = value;
         // A name without a value unsets the image's variable.
         return values.Count == 0 ? null
@@ -23,31 +23,31 @@ internal static class ServiceVariables
     }
 
     /// <summary>Reads all files of the key. A later file overrides an earlier one, and may refer to it.</summary>
-    /// <param name="own">further variables that the files may refer to</param>
+    /// <param name="inline">further variables that the files may refer to</param>
     public static Dictionary<string, string?> FromFiles(
-        Section service, string key, StackSources reading, Dictionary<string, string?>? own = null)
+        Section service, string key, ProjectSources project, Dictionary<string, string?>? inline = null)
     {
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var item in service.Find(key) is { } files ? ShortForms.List(files).Items : [])
             if (SourceOf(item, service, key) is { } source)
-                Read(source, reading.Sources, LookUp, values, service.Problems);
+                Read(source, project.Sources, LookUp, values, service.Problems);
         return values;
 
-        string? LookUp(string name) => reading.Variables.Find(name) ?? own?.GetValueOrDefault(name);
+        string? LookUp(string name) => project.Variables.Find(name) ?? inline?.GetValueOrDefault(name);
     }
 
     private static Source? SourceOf(YamlValue item, Section service, string key)
     {
         // Only the short form of env_file is also read by docker stack deploy.
         if (item is YamlText text)
-            return new Source(text.Text, text.Place) { IsReadByDocker = key == EnvFile };
-        if (service.Of(item, service.At(key)) is not { } file)
+            return new Source(text.Text, text.Location) { IsReadByDocker = key == EnvFile };
+        if (service.Of(item, service.PathOf(key)) is not { } file)
             return null;
         var path = file.Text("path");
-        var (isNeeded, isRaw) = (file.Flag("required") ?? true, file.Word("format", "raw") is not null);
+        var (isRequired, isRaw) = (file.Flag("required") ?? true, file.Choice("format", "raw") is not null);
         file.Close();
         if (path is not null)
-            return new Source(path, file.PlaceOf("path"), isNeeded, isRaw);
+            return new Source(path, file.LocationOf("path"), isRequired, isRaw);
         file.Error("path is missing");
         return null;
     }
@@ -56,22 +56,22 @@ internal static class ServiceVariables
         Source source, SourceFiles files, Func<string, string?> lookUp, Dictionary<string, string?> values,
         ProblemList problems)
     {
-        var full = files.FullPath(source.Path, source.Place.Source.Folder);
-        if (files.ReadText(full, source.Place, source.IsNeeded) is not { } text)
+        var full = files.FullPath(source.Path, source.Location.Source.Folder);
+        if (files.ReadText(full, source.Location, source.IsRequired) is not { } text)
             return;
-        var rewritten = new List<(string Name, ComposePlace Place)>();
+        var rewritten = new List<(string Name, SourceLocation Location)>();
         EnvironmentFile.Read(
             text, files.Describe(full), lookUp, values, problems, source.IsRaw,
-            (name, place) => rewritten.Add((name, place)));
+            (name, location) => rewritten.Add((name, location)));
         // Names only: the values are often passwords.
         if (source.IsReadByDocker && rewritten.Count > 0)
-            problems.Warning(rewritten[0].Place, $"{string.Join(", ", rewritten.Select(v => v.Name))}: quotes, $, "
+            problems.Warning(rewritten[0].Location, $"{string.Join(", ", rewritten.Select(v => v.Name))}: quotes, $, "
                 + "comments and spaces are interpreted as in Compose, but docker stack deploy keeps them. Use "
                 + $"env_file: [{{path: {source.Path}, format: raw}}] to keep them, or omit format there to "
                 + "silence this warning");
     }
 
-    private sealed record Source(string Path, ComposePlace Place, bool IsNeeded = true, bool IsRaw = false)
+    private sealed record Source(string Path, SourceLocation Location, bool IsRequired = true, bool IsRaw = false)
     {
         public bool IsReadByDocker { get; init; }
     }

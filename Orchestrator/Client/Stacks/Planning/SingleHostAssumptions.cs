@@ -16,15 +16,15 @@ internal static class SingleHostAssumptions
             where (callee.Spec.EndpointSpec?.Ports ?? []).Any(IsOnLoopback) && !HaveSameConstraints(caller, callee)
             select (caller, callee);
         foreach (var (caller, callee) in separable)
-            problems.Warning(caller.Place, $"services.{caller.Key}", $"it reaches the loopback port of {callee.Key} "
+            problems.Warning(caller.Location, $"services.{caller.Key}", $"it reaches the loopback port of {callee.Key} "
                 + "only on the same node: give both services the constraint node.hostname==NAME");
         foreach (var service in services.Where(KeepsDataByHostname))
-            problems.Warning(service.Place, $"services.{service.Key}", "RabbitMQ finds its data by its host name, "
+            problems.Warning(service.Location, $"services.{service.Key}", "RabbitMQ finds its data by its host name, "
                 + $"which changes with each task: add hostname: {service.Key}");
-        var closed = networks.Where(network => network.Request is { Attachable: false })
+        var unattachable = networks.Where(network => network.Request is { Attachable: false })
             .Select(network => network.Name).ToList();
-        foreach (var service in services.Where(service => MayStartContainers(service) && IsOnlyOn(service, closed)))
-            problems.Warning(service.Place, $"services.{service.Key}", "containers that it starts through Docker's "
+        foreach (var service in services.Where(service => MayStartContainers(service) && IsOnlyOn(service, unattachable)))
+            problems.Warning(service.Location, $"services.{service.Key}", "containers that it starts through Docker's "
                 + "socket cannot join its networks: if they must, give a new network attachable: true");
     }
 

@@ -6,20 +6,20 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>State that is shared while the services of a stack are planned.</summary>
 internal sealed class Stack
 {
-    public Stack(Section root, string name, StackSources reading, ServiceSelection services)
+    public Stack(Section root, string name, ProjectSources project, ServiceSelection services)
     {
-        Marks = new StackNaming(name);
-        Reading = reading;
+        Naming = new StackNaming(name);
+        Project = project;
         Services = services;
-        Networks = new StackNetworks(root, Marks);
-        Volumes = new StackVolumes(root, Marks);
-        Secrets = new StackContents(root, StackContents.Secrets, Marks, reading);
-        Configs = new StackContents(root, StackContents.Configs, Marks, reading);
+        Networks = new StackNetworks(root, Naming);
+        Volumes = new StackVolumes(root, Naming);
+        Secrets = new StackContents(root, StackContents.Secrets, Naming, project);
+        Configs = new StackContents(root, StackContents.Configs, Naming, project);
     }
 
-    public StackNaming Marks { get; }
+    public StackNaming Naming { get; }
 
-    public StackSources Reading { get; }
+    public ProjectSources Project { get; }
 
     public ServiceSelection Services { get; }
 
@@ -60,20 +60,20 @@ internal sealed class Stack
 }
 
 /// <summary>Access to referenced files and to variables.</summary>
-internal sealed record StackSources(SourceFiles Sources, ProjectVariables Variables)
+internal sealed record ProjectSources(SourceFiles Sources, ProjectVariables Variables)
 {
     /// <summary>An included project has variables of its own.</summary>
-    public ProjectVariables VariablesAt(ComposePlace place) =>
-        Sources.Variables.GetValueOrDefault(place.Source, Variables);
+    public ProjectVariables VariablesAt(SourceLocation location) =>
+        Sources.Variables.GetValueOrDefault(location.Source, Variables);
 
     /// <summary>Resolves a variable that a service lists by name only.</summary>
-    public string? Inherit(Section section, string name, ComposePlace place)
+    public string? Inherit(Section section, string name, SourceLocation location)
     {
         var value = Variables.Find(name);
         // Docker Compose uses an included project's variables here only in some syntaxes.
-        if (value is null && VariablesAt(place).Find(name) is not null)
-            section.Problems.Warning(place, $"{Shown.Short(name)} is not taken from the variables of the included "
-                + $"project: write {Shown.Short(name)}=${{{Shown.Short(name)}}}");
+        if (value is null && VariablesAt(location).Find(name) is not null)
+            section.Problems.Warning(location, $"{Excerpt.Of(name)} is not taken from the variables of the included "
+                + $"project: write {Excerpt.Of(name)}=${{{Excerpt.Of(name)}}}");
         return value;
     }
 }

@@ -13,12 +13,12 @@ internal sealed partial class StackAliases
 
     public StackAliases(Section root, ServiceSelection services)
     {
-        var external = root.Parts("networks").Where(network => ExternalName.Of(network.Value, network.Key) is not null)
+        var external = root.Children("networks").Where(network => ExternalName.Of(network.Value, network.Key) is not null)
             .Select(network => network.Key).ToArray();
-        var uses = services.Wanted.SelectMany(pair =>
+        var uses = services.Enabled.SelectMany(pair =>
             OwnNames(pair.Key, pair.Value).Concat(LinkAliases(pair.Value, services, external)));
         _implied = uses.GroupBy(use => (use.Network, use.Name.ToLowerInvariant()))
-            .SelectMany(same => Accept([.. same])).OrderBy(use => use.Name, StringComparer.Ordinal)
+            .SelectMany(group => Accept([.. group])).OrderBy(use => use.Name, StringComparer.Ordinal)
             .ToLookup(use => (use.Service, use.Network), use => use.Name);
     }
 
@@ -36,7 +36,7 @@ internal sealed partial class StackAliases
             if (container is { Length: > 0 })
                 yield return new NameUse(key, network, container, service, ContainerName);
         }
-        foreach (var (network, options) in service.Parts("networks"))
+        foreach (var (network, options) in service.Children("networks"))
             foreach (var alias in options.Texts("aliases"))
                 yield return new NameUse(key, network, alias.Text);
     }
@@ -47,16 +47,16 @@ internal sealed partial class StackAliases
         foreach (var link in service.Texts(Links))
         {
             if (!link.Text.Contains(':', StringComparison.Ordinal) && !services.Defines(link.Text))
-                service.Warning(Links, $"has no effect: {services.ProblemOf(link.Text)}", link.Place);
+                service.Warning(Links, $"has no effect: {services.ProblemOf(link.Text)}", link.Location);
             if (link.Text.Split(':') is not [var target, var alias] || target == alias)
                 continue;
-            string[] common = services.Wanted.TryGetValue(target, out var other)
+            string[] common = services.Enabled.TryGetValue(target, out var other)
                 ? [.. ServiceConnections.NetworksOf(service).Intersect(ServiceConnections.NetworksOf(other))
                     .Except(external)]
                 : [];
             if (common.Length == 0)
-                service.Warning(Links, $"the alias {Shown.Short(alias)} has no effect: "
-                    + (services.ProblemOf(target) ?? "the two services share no network of this stack"), link.Place);
+                service.Warning(Links, $"the alias {Excerpt.Of(alias)} has no effect: "
+                    + (services.ProblemOf(target) ?? "the two services share no network of this stack"), link.Location);
             foreach (var network in common)
                 yield return new NameUse(target, network, alias, service, Links);
         }
@@ -66,16 +66,16 @@ internal sealed partial class StackAliases
     /// Rejects a name that is invalid or ambiguous. In Compose a link is private to one container, so two links may use
     /// one alias for different services. A network alias would load balance between these.
     /// </summary>
-    /// <param name="same">all uses of one name on one network</param>
-    private static IEnumerable<NameUse> Accept(NameUse[] same)
+    /// <param name="group">all uses of one name on one network</param>
+    private static IEnumerable<NameUse> Accept(NameUse[] group)
     {
-        var conflict = Array.Find(same, use => use.Service != same[0].Service);
-        if (conflict is null && ValidName().IsMatch(same[0].Name))
-            return same.Any(use => use.Source is null) ? [] : [same[0]];
-        foreach (var use in same)
+        var conflict = Array.Find(group, use => use.Service != group[0].Service);
+        if (conflict is null && ValidName().IsMatch(group[0].Name))
+            return group.Any(use => use.Source is null) ? [] : [group[0]];
+        foreach (var use in group)
         {
-            var other = use.Service == same[0].Service ? conflict : same[0];
-            use.Source?.Warning(use.Key, $"{Shown.Short(use.Name)} is not added to DNS, because it is "
+            var other = use.Service == group[0].Service ? conflict : group[0];
+            use.Source?.Warning(use.Key, $"{Excerpt.Of(use.Name)} is not added to DNS, because it is "
                 + (other is null ? "not a valid host name" : $"also a name of service {other.Service}")
                 + $": use the name {use.Service}");
         }

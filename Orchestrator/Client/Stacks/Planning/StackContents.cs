@@ -15,25 +15,25 @@ internal sealed class StackContents
     private readonly HashSet<string> _usedInBuilds = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _paths = new(StringComparer.Ordinal);
     private readonly string _kind;
-    private readonly StackSources _reading;
+    private readonly ProjectSources _project;
 
     /// <param name="kind"><see cref="Secrets"/> or <see cref="Configs"/></param>
-    public StackContents(Section root, string kind, StackNaming marks, StackSources reading)
+    public StackContents(Section root, string kind, StackNaming naming, ProjectSources project)
     {
-        (_kind, _reading) = (kind, reading);
+        (_kind, _project) = (kind, project);
         // The managers reject names that differ only in case.
         var keys = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        foreach (var (key, content) in root.Parts(kind))
+        foreach (var (key, content) in root.Children(kind))
         {
-            var planned = _known[key] = Plan(key, content, marks);
+            var planned = _known[key] = Plan(key, content, naming);
             if (!keys.TryAdd(planned.Name, key) && (planned.Request ?? _known[keys[planned.Name]].Request) is not null)
-                content.Error($"the name {Shown.Short(planned.Name)} is already used by {kind}.{keys[planned.Name]}: "
+                content.Error($"the name {Excerpt.Of(planned.Name)} is already used by {kind}.{keys[planned.Name]}: "
                     + "rename one of the two, or remove the duplicate");
         }
     }
 
     /// <summary>The objects that the stack creates, and the external ones in use. Each name appears once.</summary>
-    public ImmutableArray<PlannedFile> Wanted =>
+    public ImmutableArray<PlannedFile> Planned =>
     [
         .. _known.Where(pair => _used.Contains(pair.Key)
                 || (pair.Value.Request is not null && !_usedInBuilds.Contains(pair.Key)))
@@ -46,11 +46,11 @@ internal sealed class StackContents
         var references = new List<NamedFile>();
         foreach (var item in service.Items(_kind))
             if (item is YamlText text)
-                AddReference(references, text.Text, text.Place, service, null);
-            else if (service.Of(item, service.At(_kind)) is { } part)
-                AddReference(references, part.Text("source") ?? "", part.PlaceOf("source"), service, part);
-        foreach (var same in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
-            service.Error(_kind, $"{same.Count()} entries have the target {same.Key}: give each a different target");
+                AddReference(references, text.Text, text.Location, service, null);
+            else if (service.Of(item, service.PathOf(_kind)) is { } part)
+                AddReference(references, part.Text("source") ?? "", part.LocationOf("source"), service, part);
+        foreach (var duplicates in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
+            service.Error(_kind, $"{duplicates.Count()} entries have the target {duplicates.Key}: give each a different target");
         return [.. references.OrderBy(reference => reference.Name, StringComparer.Ordinal)];
     }
 
@@ -73,10 +73,10 @@ internal sealed class StackContents
         return (_paths.GetValueOrDefault(key), data);
     }
 
-    private void AddReference(List<NamedFile> files, string key, ComposePlace place, Section service, Section? options)
+    private void AddReference(List<NamedFile> files, string key, SourceLocation location, Section service, Section? options)
     {
         var (target, uid, gid) = (options?.Text("target"), options?.Text("uid"), options?.Text("gid"));
-        var mode = options is null ? null : FileBits.Of(options);
+        var mode = options is null ? null : FileModes.Of(options);
         if (options?.Text("env") is { } variable)
         {
             if ((target ?? uid ?? gid) is not null || mode is not null)
@@ -86,28 +86,28 @@ internal sealed class StackContents
         options?.Close();
         if (!_known.TryGetValue(key, out var content))
         {
-            service.Error(_kind, $"\"{Shown.Short(key)}\" is not defined in the top-level \"{_kind}\" section. "
-                + Suggestions.DidYouMean(Shown.Short(key), _known.Keys), place);
+            service.Error(_kind, $"\"{Excerpt.Of(key)}\" is not defined in the top-level \"{_kind}\" section. "
+                + Suggestions.DidYouMean(Excerpt.Of(key), _known.Keys), location);
             return;
         }
         _used.Add(key);
         files.Add(new NamedFile(content.Name, new FileTargetDto
         {
-            Name = target ?? key, Uid = uid ?? "0", Gid = gid ?? "0", Mode = mode ?? FileBits.ReadableByAll,
+            Name = target ?? key, Uid = uid ?? "0", Gid = gid ?? "0", Mode = mode ?? FileModes.ReadableByAll,
         }));
     }
 
-    private PlannedFile Plan(string key, Section content, StackNaming marks)
+    private PlannedFile Plan(string key, Section content, StackNaming naming)
     {
         if (ExternalName.Of(content, key) is { } external)
-            return new PlannedFile(external, null, content.PlaceOf("external"));
+            return new PlannedFile(external, null, content.LocationOf("external"));
         var driver = _kind == Secrets && content.Text("driver") is { } name
             ? new DriverDto { Name = name, Options = content.Map("driver_opts") }
             : null;
         var request = new TaskFileSpecDto
         {
-            Name = content.Text("name") ?? marks.NameOf(key),
-            Labels = marks.Label(content.Map("labels")),
+            Name = content.Text("name") ?? naming.NameOf(key),
+            Labels = naming.Label(content.Map("labels")),
             Data = Data(key, content, hasDriver: driver is not null),
             Driver = driver,
             Templating = content.Text("template_driver") is { } templating ? new DriverDto { Name = templating } : null,
@@ -117,7 +117,7 @@ internal sealed class StackContents
                 + "config or secret instead");
         content.Close();
         StackNaming.CheckFileName(request.Name, content);
-        return new PlannedFile(request.Name, request, content.Place);
+        return new PlannedFile(request.Name, request, content.Location);
     }
 
     private byte[] Data(string key, Section content, bool hasDriver)
@@ -151,7 +151,7 @@ internal sealed class StackContents
     /// <returns>null, with an error reported, if the variable is not set</returns>
     private string? ValueOf(Section content, string variable)
     {
-        var value = _reading.VariablesAt(content.Place).Find(variable);
+        var value = _project.VariablesAt(content.Location).Find(variable);
         if (value is null)
             content.Error("environment", $"the variable {variable} is not set");
         return value;
@@ -160,9 +160,9 @@ internal sealed class StackContents
     /// <returns>null, with an error reported, if the file cannot be read</returns>
     private byte[]? ReadFile(string key, Section content, string file)
     {
-        var place = content.PlaceOf("file");
-        var path = _paths[key] = _reading.Sources.FullPath(file, place.Source.Folder);
-        return _reading.Sources.Read(path, place, most: int.MaxValue);
+        var location = content.LocationOf("file");
+        var path = _paths[key] = _project.Sources.FullPath(file, location.Source.Folder);
+        return _project.Sources.Read(path, location, maxBytes: int.MaxValue);
     }
 }
 

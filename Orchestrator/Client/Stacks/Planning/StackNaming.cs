@@ -21,14 +21,14 @@ internal sealed record StackNaming(string Stack)
     public static void CheckUnique(string key, Section section, Func<string, bool> isDefined)
     {
         if (key.Contains('.') && isDefined(WithoutDots(key)))
-            section.Error($"would get the same name as {Shown.Short(WithoutDots(key))}: rename one of the two");
+            section.Error($"would get the same name as {Excerpt.Of(WithoutDots(key))}: rename one of the two");
     }
 
     /// <summary>For services and networks, whose names are used in DNS.</summary>
     public static void CheckName(string name, Section section)
     {
         if (!IsName(name, MaxNameLength, "-_"))
-            section.Error($"\"{Shown.Short(name)}\" is not a valid name: use at most {MaxNameLength} characters "
+            section.Error($"\"{Excerpt.Of(name)}\" is not a valid name: use at most {MaxNameLength} characters "
                 + "(letters, digits, - and _), starting and ending with a letter or digit");
     }
 
@@ -36,7 +36,7 @@ internal sealed record StackNaming(string Stack)
     public static void CheckFileName(string name, Section section)
     {
         if (!IsName(name, MaxFileNameLength, "-_."))
-            section.Error($"\"{Shown.Short(name)}\" is not a valid name: use at most {MaxFileNameLength} characters "
+            section.Error($"\"{Excerpt.Of(name)}\" is not a valid name: use at most {MaxFileNameLength} characters "
                 + "(letters, digits, -, _ and dots), starting and ending with a letter or digit");
     }
 

@@ -14,40 +14,40 @@ internal sealed class StackNetworks
     private readonly SortedDictionary<string, PlannedNetwork> _used = new(StringComparer.Ordinal);
     private readonly ProblemList _problems;
 
-    public StackNetworks(Section root, StackNaming marks)
+    public StackNetworks(Section root, StackNaming naming)
     {
         _problems = root.Problems;
-        foreach (var (key, network) in root.Parts("networks"))
-            _known[key] = Plan(key, network, marks);
-        foreach (var (key, network) in root.Parts("networks"))
+        foreach (var (key, network) in root.Children("networks"))
+            _known[key] = Plan(key, network, naming);
+        foreach (var (key, network) in root.Children("networks"))
             StackNaming.CheckUnique(key, network, _known.ContainsKey);
-        _known.TryAdd(Default, Create(marks.NameOf(Default), marks, root.Place));
+        _known.TryAdd(Default, Create(naming.NameOf(Default), naming, root.Location));
     }
 
     /// <summary>A network appears once, even if two keys refer to it.</summary>
     public ImmutableArray<PlannedNetwork> Used => [.. _used.Values.DistinctBy(network => network.Name)];
 
     /// <returns>the network's name in the cluster; null, with an error reported, if it is not defined</returns>
-    public string? Use(string key, ComposePlace place, string path)
+    public string? Use(string key, SourceLocation location, string path)
     {
         if (!_known.TryGetValue(key, out var network))
         {
-            _problems.Error(place, $"{path}: network \"{Shown.Short(key)}\" is not defined in the top-level "
-                + "\"networks\" section. " + Suggestions.DidYouMean(Shown.Short(key), _known.Keys));
+            _problems.Error(location, $"{path}: network \"{Excerpt.Of(key)}\" is not defined in the top-level "
+                + "\"networks\" section. " + Suggestions.DidYouMean(Excerpt.Of(key), _known.Keys));
             return null;
         }
         _used[key] = network;
         return network.Name;
     }
 
-    private static PlannedNetwork Create(string name, StackNaming marks, ComposePlace place) =>
-        new(name, new NetworkCreateDto { Name = name, Driver = Overlay, Labels = marks.Label(null) }, place);
+    private static PlannedNetwork Create(string name, StackNaming naming, SourceLocation location) =>
+        new(name, new NetworkCreateDto { Name = name, Driver = Overlay, Labels = naming.Label(null) }, location);
 
-    private static PlannedNetwork Plan(string key, Section network, StackNaming marks)
+    private static PlannedNetwork Plan(string key, Section network, StackNaming naming)
     {
         if (ExternalName.Of(network, key) is { } external)
-            return new PlannedNetwork(StackNaming.WithoutDots(external), null, network.PlaceOf("external"));
-        var name = network.Text("name") is { } stated ? StackNaming.WithoutDots(stated) : marks.HostNameOf(key);
+            return new PlannedNetwork(StackNaming.WithoutDots(external), null, network.LocationOf("external"));
+        var name = network.Text("name") is { } given ? StackNaming.WithoutDots(given) : naming.HostNameOf(key);
         StackNaming.CheckName(name, network);
         var driver = network.Text("driver") ?? Overlay;
         var options = network.Map("driver_opts");
@@ -69,19 +69,19 @@ internal sealed class StackNetworks
             Attachable = network.Flag("attachable") ?? false,
             EnableIpv4 = network.Flag("enable_ipv4"),
             EnableIpv6 = network.Flag("enable_ipv6"),
-            Ipam = network.Part("ipam") is { } ipam ? Addresses(ipam, network.Flag("enable_ipv6")) : null,
-            Labels = marks.Label(network.Map("labels")),
+            Ipam = network.Child("ipam") is { } ipam ? ParseIpam(ipam, network.Flag("enable_ipv6")) : null,
+            Labels = naming.Label(network.Map("labels")),
         };
         network.Close();
-        return new PlannedNetwork(name, request, network.Place);
+        return new PlannedNetwork(name, request, network.Location);
     }
 
-    private static IpamDto Addresses(Section ipam, bool? hasIpv6)
+    private static IpamDto ParseIpam(Section ipam, bool? hasIpv6)
     {
         var pools = new List<IpamPoolDto>();
         foreach (var item in ipam.Items("config"))
         {
-            if (ipam.Of(item, ipam.At("config")) is not { } pool)
+            if (ipam.Of(item, ipam.PathOf("config")) is not { } pool)
                 continue;
             pools.Add(new IpamPoolDto
             {

@@ -8,8 +8,8 @@ internal static class StackServiceNames
     public static ImmutableArray<PlannedServiceName> Plan(
         Section root, Stack stack, ImmutableArray<PlannedService> services)
     {
-        var names = root.Parts("x-swarmnet-names").ToArray();
-        string[] defined = names.Length == 0 ? [] : [.. root.Part("services")?.Entries.Select(pair => pair.Key) ?? []];
+        var names = root.Children("x-swarmnet-names").ToArray();
+        string[] defined = names.Length == 0 ? [] : [.. root.Child("services")?.Entries.Select(pair => pair.Key) ?? []];
         return [.. names.Select(name => Plan(name.Key, name.Value, stack, services, defined))];
     }
 
@@ -18,27 +18,27 @@ internal static class StackServiceNames
         string key, Section name, Stack stack, ImmutableArray<PlannedService> services, string[] defined)
     {
         var networkKey = name.Text("network") ?? StackNetworks.Default;
-        var network = stack.Networks.Use(networkKey, name.PlaceOf("network"), name.At("network"));
+        var network = stack.Networks.Use(networkKey, name.LocationOf("network"), name.PathOf("network"));
         var listed = name.Texts("services");
         foreach (var item in listed)
             if (!defined.Contains(item.Text))
-                name.Error("services", $"service \"{Shown.Short(item.Text)}\" is not defined. "
-                    + Suggestions.DidYouMean(Shown.Short(item.Text), defined), item.Place);
+                name.Error("services", $"service \"{Excerpt.Of(item.Text)}\" is not defined. "
+                    + Suggestions.DidYouMean(Excerpt.Of(item.Text), defined), item.Location);
             else if (network is not null && services.FirstOrDefault(service => service.Key == item.Text) is { } planned
                 && planned.Spec.TaskTemplate?.Networks?.Any(joined => joined.Target == network) != true)
                 name.Error("services", $"service \"{item.Text}\" is not on the network \"{networkKey}\": set "
-                    + "\"network\" to one of its networks", item.Place);
+                    + "\"network\" to one of its networks", item.Location);
         var spec = new ServiceNameSpecDto
         {
-            Name = stack.Marks.NameOf(key),
+            Name = stack.Naming.NameOf(key),
             DnsName = key,
-            Labels = stack.Marks.Label(name.Map("labels")),
+            Labels = stack.Naming.Label(name.Map("labels")),
             Network = network ?? networkKey,
-            Services = [.. listed.Select(item => stack.Marks.HostNameOf(item.Text))],
+            Services = [.. listed.Select(item => stack.Naming.HostNameOf(item.Text))],
             Ports = [.. PortsOf(name)],
             Headless = name.Flag("headless") ?? false,
             PublishNotReady = name.Flag("publish_not_ready") ?? false,
-            BySource = name.Word("balance", "roundrobin", "source") == "source",
+            BySource = name.Choice("balance", "roundrobin", "source") == "source",
             ExternalName = name.Text("external_name"),
         };
         name.Close();
@@ -46,7 +46,7 @@ internal static class StackServiceNames
             name.Error(problem);
         else if (spec is { Services: [], ExternalName: null or "" })
             name.Error("leads nowhere: set \"services\" or \"external_name\"");
-        return new PlannedServiceName(spec, name.Place);
+        return new PlannedServiceName(spec, name.Location);
     }
 
     private static List<ServiceNamePortDto> PortsOf(Section name)
@@ -59,7 +59,7 @@ internal static class StackServiceNames
             }
             catch (FormatException e)
             {
-                name.Error("ports", e.Message, item.Place);
+                name.Error("ports", e.Message, item.Location);
             }
         return ports;
     }

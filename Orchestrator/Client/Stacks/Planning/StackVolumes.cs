@@ -12,29 +12,29 @@ internal sealed class StackVolumes
     private readonly HashSet<string> _mounted = [];
     private readonly ProblemList _problems;
 
-    public StackVolumes(Section root, StackNaming marks)
+    public StackVolumes(Section root, StackNaming naming)
     {
         _problems = root.Problems;
-        foreach (var (key, volume) in root.Parts("volumes"))
+        foreach (var (key, volume) in root.Children("volumes"))
         {
-            var backup = volume.Part(BackupSection.Key);
-            _known[key] = Plan(key, volume, marks);
+            var backup = volume.Child(BackupSection.Key);
+            _known[key] = Plan(key, volume, naming);
             if (backup is not null)
                 _backups.Add((_known[key], backup));
         }
     }
 
     /// <returns>null, with an error reported, if the volume is not defined</returns>
-    public StackVolume? Find(string key, ComposePlace place, string path)
+    public StackVolume? Find(string key, SourceLocation location, string path)
     {
         if (_known.TryGetValue(key, out var volume))
         {
             _mounted.Add(volume.Name);
             return volume;
         }
-        _problems.Error(place, $"{path}: volume \"{Shown.Short(key)}\" is not defined in the top-level "
-            + "\"volumes\" section. " + (Suggestions.DidYouMean(Shown.Short(key), _known.Keys)
-                ?? $"Add it there ({Shown.Short(key)}:), or use ./{Shown.Short(key)} for a bind mount"));
+        _problems.Error(location, $"{path}: volume \"{Excerpt.Of(key)}\" is not defined in the top-level "
+            + "\"volumes\" section. " + (Suggestions.DidYouMean(Excerpt.Of(key), _known.Keys)
+                ?? $"Add it there ({Excerpt.Of(key)}:), or use ./{Excerpt.Of(key)} for a bind mount"));
         return null;
     }
 
@@ -44,20 +44,20 @@ internal sealed class StackVolumes
         List<PlannedBackup> planned = [];
         foreach (var (volume, section) in _backups)
         {
-            var (sources, place) = (stack.Reading.Sources, section.PlaceOf(BackupSection.CertificatesKey));
+            var (sources, location) = (stack.Project.Sources, section.LocationOf(BackupSection.CertificatesKey));
             var policy = new BackupSection(
                 section, key => stack.Secrets.NameInCluster(section.Text(key)!),
-                file => sources.ReadText(sources.FullPath(file, place.Source.Folder), place)).Read(volume.Name, name);
+                file => sources.ReadText(sources.FullPath(file, location.Source.Folder), location)).Read(volume.Name, name);
             if (planned.Exists(other => other.Policy.Volume == policy.Volume))
                 section.Error($"volume {policy.Volume} already has a policy under another key: remove one of the two");
             if (!volume.IsExternal && !_mounted.Contains(volume.Name))
-                _problems.Warning(section.Place, $"{section.Path}: may have no effect: no service mounts this volume");
-            planned.Add(new(policy, section.Place));
+                _problems.Warning(section.Location, $"{section.Path}: may have no effect: no service mounts this volume");
+            planned.Add(new(policy, section.Location));
         }
         return [.. planned];
     }
 
-    private static StackVolume Plan(string key, Section volume, StackNaming marks)
+    private static StackVolume Plan(string key, Section volume, StackNaming naming)
     {
         if (ExternalName.Of(volume, key) is { } external)
             return new StackVolume(external, new VolumeOptionsDto(), IsExternal: true);
@@ -66,10 +66,10 @@ internal sealed class StackVolumes
         var (driver, options) = (volume.Text("driver"), volume.Map("driver_opts"));
         var labels = volume.Map("labels");
         if (labels?.Keys.FirstOrDefault(BackupSection.IsAnnotation) is { } label)
-            volume.Warning("labels", $"{Shown.Short(label)} has no effect: write the policy in {BackupSection.Key}");
-        var planned = new StackVolume(volume.Text("name") ?? marks.NameOf(key), new VolumeOptionsDto
+            volume.Warning("labels", $"{Excerpt.Of(label)} has no effect: write the policy in {BackupSection.Key}");
+        var planned = new StackVolume(volume.Text("name") ?? naming.NameOf(key), new VolumeOptionsDto
         {
-            Labels = marks.Label(labels),
+            Labels = naming.Label(labels),
             DriverConfig = driver is null && options is null
                 ? null : new DriverDto { Name = driver, Options = options },
         });
@@ -81,8 +81,8 @@ internal sealed class StackVolumes
     private static StackVolume Scratch(string key, Section volume)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        var given = volume.Part("driver_opts");
-        if (given?.Word(PodNames.ScratchMedium, "disk", "memory") is { } medium)
+        var given = volume.Child("driver_opts");
+        if (given?.Choice(PodNames.ScratchMedium, "disk", "memory") is { } medium)
             options[PodNames.ScratchMedium] = medium;
         if (given?.Bytes(PodNames.ScratchSize) is { } size)
             options[PodNames.ScratchSize] = size.ToString(CultureInfo.InvariantCulture);

@@ -8,39 +8,39 @@ namespace Orchestrator.Client.Stacks.Reading;
 /// <c>#</c> and newlines. In single quotes, the only escape is <c>\'</c>.
 /// </summary>
 internal sealed partial class EnvironmentFile(
-    string source, ComposeFile file, Func<string, string?> outside, Dictionary<string, string?> values,
+    string source, ComposeFile file, Func<string, string?> lookUp, Dictionary<string, string?> values,
     ProblemList problems)
 {
     private const string Export = "export ";
 
     private readonly string _text = source.ReplaceLineEndings("\n");
     private bool _isRaw;
-    private Action<string, ComposePlace>? _onRewritten;
-    private int _at;
+    private Action<string, SourceLocation>? _onRewritten;
+    private int _position;
     private int _line = 1;
 
-    /// <param name="outside">variables that take precedence over those of the files during interpolation</param>
+    /// <param name="lookUp">variables that take precedence over those of the files during interpolation</param>
     /// <param name="values">the variables so far; receives this file's, with null for a name without a value</param>
     /// <param name="isRaw">everything after the separator is the value, including quotes</param>
     /// <param name="onRewritten">called with the name of each variable whose value differs from its raw text</param>
     public static void Read(
-        string text, ComposeFile file, Func<string, string?> outside, Dictionary<string, string?> values,
-        ProblemList problems, bool isRaw = false, Action<string, ComposePlace>? onRewritten = null)
+        string text, ComposeFile file, Func<string, string?> lookUp, Dictionary<string, string?> values,
+        ProblemList problems, bool isRaw = false, Action<string, SourceLocation>? onRewritten = null)
     {
-        var reader = new EnvironmentFile(text, file, outside, values, problems)
+        var reader = new EnvironmentFile(text, file, lookUp, values, problems)
         {
             _isRaw = isRaw, _onRewritten = onRewritten,
         };
-        while (reader._at < reader._text.Length)
+        while (reader._position < reader._text.Length)
             reader.ReadEntry();
     }
 
     private void ReadEntry()
     {
-        var place = new ComposePlace(file, _line);
+        var location = new SourceLocation(file, _line);
         var line = RestOfLine();
-        var written = line.TrimStart();
-        if (written.Length == 0 || written[0] == '#')
+        var trimmed = line.TrimStart();
+        if (trimmed.Length == 0 || trimmed[0] == '#')
         {
             Skip(line.Length + 1);
             return;
@@ -52,7 +52,7 @@ internal sealed partial class EnvironmentFile(
         if (!IsName(name))
         {
             // The error omits the line, which is often part of a multi-line secret such as a key.
-            problems.Error(place, "the line does not start with a variable name: write NAME=value, and put "
+            problems.Error(location, "the line does not start with a variable name: write NAME=value, and put "
                 + "multi-line values in quotes");
             Skip(line.Length + 1);
             return;
@@ -60,13 +60,13 @@ internal sealed partial class EnvironmentFile(
         Skip(end < 0 ? line.Length : end + 1);
         try
         {
-            values[name] = end < 0 ? outside(name) ?? values.GetValueOrDefault(name) : ReadValue(place);
+            values[name] = end < 0 ? lookUp(name) ?? values.GetValueOrDefault(name) : ReadValue(location);
             if (end >= 0 && line[end] == '=' && values[name] != line[(end + 1)..])
-                _onRewritten?.Invoke(name, place);
+                _onRewritten?.Invoke(name, location);
         }
         catch (FormatException e)
         {
-            problems.Error(place, $"{name}: {e.Message}; text in single quotes is taken literally");
+            problems.Error(location, $"{name}: {e.Message}; text in single quotes is taken literally");
         }
         Skip(RestOfLine().Length + 1);
     }
@@ -74,7 +74,7 @@ internal sealed partial class EnvironmentFile(
     private static bool IsName(string text) =>
         text.Length > 0 && text.All(c => char.IsLetterOrDigit(c) || c is '_' or '.' or '-' or '(' or ')' or '[' or ']');
 
-    private string ReadValue(ComposePlace place)
+    private string ReadValue(SourceLocation location)
     {
         if (_isRaw)
             return RestOfLine();
@@ -87,21 +87,21 @@ internal sealed partial class EnvironmentFile(
         {
             Skip(length);
             return line[0] == '\'' ? quoted.Replace("\\'", "'", StringComparison.Ordinal)
-                : Expand(Unescape(quoted), place);
+                : Expand(Unescape(quoted), location);
         }
-        return Expand(unquoted.Trim(), place);
+        return Expand(unquoted.Trim(), location);
     }
 
     /// <returns>null when more than a comment follows the closing quote: then the quotes are part of the text</returns>
     private string? ReadQuoted(char quote, out int length)
     {
-        var end = _at + 1;
+        var end = _position + 1;
         while (end < _text.Length && _text[end] != quote)
             end += _text[end] == '\\' && (quote == '"' || !EndsValue(end + 1)) ? 2 : 1;
-        length = end + 1 - _at;
+        length = end + 1 - _position;
         if (end >= _text.Length)
             throw new FormatException($"the quote {quote} is never closed");
-        return EndsValue(end) ? _text[(_at + 1)..end] : null;
+        return EndsValue(end) ? _text[(_position + 1)..end] : null;
     }
 
     /// <summary>At most a comment follows this position, so <c>'C:\'</c> ends with a backslash.</summary>
@@ -125,23 +125,23 @@ internal sealed partial class EnvironmentFile(
     [GeneratedRegex(@"\\[nrt$""\\]")]
     private static partial Regex EscapeSequence();
 
-    private string Expand(string text, ComposePlace place) => VariableText.Expand(
-        text, name => outside(name) ?? values.GetValueOrDefault(name),
-        name => problems.Warning(place, $"the variable {name} is not set, so an empty string is used"),
+    private string Expand(string text, SourceLocation location) => VariableText.Expand(
+        text, name => lookUp(name) ?? values.GetValueOrDefault(name),
+        name => problems.Warning(location, $"the variable {name} is not set, so an empty string is used"),
         // The warning omits the name, which may be part of a password.
-        onKept: () => problems.Warning(place, "a $ that no known variable follows is kept, although Docker Compose "
+        onKept: () => problems.Warning(location, "a $ that no known variable follows is kept, although Docker Compose "
             + "would remove it with the next word: put the value in single quotes"));
 
     private string RestOfLine()
     {
-        var end = _text.IndexOf('\n', Math.Min(_at, _text.Length));
-        return _text[Math.Min(_at, _text.Length)..(end < 0 ? _text.Length : end)];
+        var end = _text.IndexOf('\n', Math.Min(_position, _text.Length));
+        return _text[Math.Min(_position, _text.Length)..(end < 0 ? _text.Length : end)];
     }
 
     private void Skip(int length)
     {
-        var end = Math.Min(_at + length, _text.Length);
-        _line += _text.AsSpan(_at, end - _at).Count('\n');
-        _at = end;
+        var end = Math.Min(_position + length, _text.Length);
+        _line += _text.AsSpan(_position, end - _position).Count('\n');
+        _position = end;
     }
 }

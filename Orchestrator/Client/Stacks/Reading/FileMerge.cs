@@ -11,7 +11,7 @@ internal static class FileMerge
 {
     public const string Service = "services.*";
 
-    private static readonly string[] Named = ["services", "networks", "volumes", "secrets", "configs"];
+    private static readonly string[] NamedSections = ["services", "networks", "volumes", "secrets", "configs"];
 
     private static readonly FrozenDictionary<string, Func<YamlValue, YamlValue, string, YamlValue>> Rules =
         new Dictionary<string, Func<YamlValue, YamlValue, string, YamlValue>>
@@ -56,22 +56,22 @@ internal static class FileMerge
         foreach (var entry in lower.Entries)
             entries[entry.Key] = entry;
         foreach (var entry in upper.Entries)
-            if (entry.Value.Mark == YamlMark.Reset)
+            if (entry.Value.Tag == MergeTag.Reset)
                 entries.Remove(entry.Key);
             else if (entries.TryGetValue(entry.Key, out var before))
-                entries[entry.Key] = entry with { Value = Merge(before.Value, entry.Value, Below(path, entry.Key)) };
+                entries[entry.Key] = entry with { Value = Merge(before.Value, entry.Value, ChildPath(path, entry.Key)) };
             else
                 entries[entry.Key] = entry;
-        return new YamlMap([.. entries.Values], upper.Place);
+        return new YamlMap([.. entries.Values], upper.Location);
     }
 
     /// <summary>The path of a value: <c>services.*.image</c>.</summary>
-    public static string Below(string path, string key) =>
-        path.Length == 0 ? key : Named.Contains(path) ? $"{path}.*" : $"{path}.{key}";
+    public static string ChildPath(string path, string key) =>
+        path.Length == 0 ? key : NamedSections.Contains(path) ? $"{path}.*" : $"{path}.{key}";
 
     private static YamlValue Merge(YamlValue lower, YamlValue upper, string path) => (lower, upper) switch
     {
-        _ when upper.Mark == YamlMark.Override || lower.IsNull => upper,
+        _ when upper.Tag == MergeTag.Override || lower.IsNull => upper,
         _ when upper.IsNull => lower,
         _ when Rules.TryGetValue(path, out var rule) => rule(lower, upper, path),
         (YamlMap first, YamlMap second) => Merge(first, second, path),
@@ -102,11 +102,11 @@ internal static class FileMerge
             return upper;
         var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
         foreach (var entry in first.Entries.Concat(second.Entries))
-            if (entry.Value.Mark == YamlMark.Reset)
+            if (entry.Value.Tag == MergeTag.Reset)
                 entries.Remove(entry.Key);
             else
                 entries[entry.Key] = entry;
-        return new YamlMap([.. entries.Values], upper.Place);
+        return new YamlMap([.. entries.Values], upper.Location);
     }
 
     private static YamlValue Names(YamlValue lower, YamlValue upper, string path) =>
@@ -115,7 +115,7 @@ internal static class FileMerge
             : upper;
 
     private static YamlList Lists(YamlValue lower, YamlValue upper, string path) =>
-        Joined(lower, upper, item => item is YamlText text ? text.Text : null);
+        MergeByKey(lower, upper, item => item is YamlText text ? text.Text : null);
 
     /// <summary>For lists whose order counts: a repeated item keeps its first position.</summary>
     private static Func<YamlValue, YamlValue, string, YamlValue> Appended(Func<YamlValue, string?> keyOf) =>
@@ -124,10 +124,10 @@ internal static class FileMerge
                 .. ShortForms.List(lower).Items.Concat(ShortForms.List(upper).Items)
                     .DistinctBy(item => keyOf(item) ?? (object)item),
             ],
-            upper.Place);
+            upper.Location);
 
     private static YamlList Ports(YamlValue lower, YamlValue upper, string path) => WarnIfShorter(
-        Joined(lower, upper, PortKey), Joined(lower, upper, port => $"{PortKey(port)} {PortOf(port).Target}"), lower,
+        MergeByKey(lower, upper, PortKey), MergeByKey(lower, upper, port => $"{PortKey(port)} {PortOf(port).Target}"), lower,
         "published port");
 
     /// <param name="merged">the result under the rules of <c>docker stack deploy</c></param>
@@ -142,7 +142,7 @@ internal static class FileMerge
         };
 
     private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
-        (lower, upper, _) => Joined(lower, upper, keyOf);
+        (lower, upper, _) => MergeByKey(lower, upper, keyOf);
 
     /// <summary>
     /// A later secret or config replaces one with the same source, as in <c>docker stack</c>, or with the same target,
@@ -151,8 +151,8 @@ internal static class FileMerge
     /// <param name="folder">the base of relative targets</param>
     private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (lower, upper, _) =>
     {
-        var merged = Joined(Joined(lower, upper, SourceKey), upper, TargetKey);
-        return WarnIfShorter(merged, Joined(lower, upper, TargetKey), lower, "source");
+        var merged = MergeByKey(MergeByKey(lower, upper, SourceKey), upper, TargetKey);
+        return WarnIfShorter(merged, MergeByKey(lower, upper, TargetKey), lower, "source");
 
         string? TargetKey(YamlValue item)
         {
@@ -164,16 +164,16 @@ internal static class FileMerge
     private static YamlValue Hosts(YamlValue lower, YamlValue upper, string path) =>
         lower is YamlMap first && upper is YamlMap second
             ? Merge(first, second, path)
-            : Joined(ShortForms.Hosts(lower), ShortForms.Hosts(upper), item =>
+            : MergeByKey(ShortForms.Hosts(lower), ShortForms.Hosts(upper), item =>
                 (item as YamlText)?.Text.Replace('=', ':'));
 
     /// <param name="keyOf">a later item replaces earlier ones with the same key; null never matches</param>
-    private static YamlList Joined(YamlValue lower, YamlValue upper, Func<YamlValue, string?> keyOf)
+    private static YamlList MergeByKey(YamlValue lower, YamlValue upper, Func<YamlValue, string?> keyOf)
     {
         var later = ShortForms.List(upper).Items;
         var keys = later.Select(keyOf).OfType<string>().ToHashSet(StringComparer.Ordinal);
         var kept = ShortForms.List(lower).Items.Where(item => keyOf(item) is not { } key || !keys.Contains(key));
-        return new YamlList([.. kept, .. later], upper.Place);
+        return new YamlList([.. kept, .. later], upper.Location);
     }
 
     private static ShortPort PortOf(YamlValue port) => port switch
@@ -201,7 +201,7 @@ internal static class FileMerge
     };
 
     private static string? PathKey(YamlValue file) =>
-        file is YamlText text ? Path.Combine(text.Place.Source.Folder, text.Text) : null;
+        file is YamlText text ? Path.Combine(text.Location.Source.Folder, text.Text) : null;
 
     private static string? DeviceKey(YamlValue device) => device switch
     {

@@ -18,38 +18,38 @@ internal sealed class FullPaths(string folder)
         $"volumes.*.{BackupSection.Key}.{BackupSection.CertificatesKey}",
     ];
 
-    public YamlMap Write(YamlMap model) => Write(model, "");
+    public YamlMap Rewrite(YamlMap model) => Rewrite(model, "");
 
-    private YamlMap Write(YamlMap map, string path) => new(
+    private YamlMap Rewrite(YamlMap map, string path) => new(
         [
-            .. map.Entries.Select(entry => entry with { Value = Write(entry.Value, FileMerge.Below(path, entry.Key)) }),
+            .. map.Entries.Select(entry => entry with { Value = Rewrite(entry.Value, FileMerge.ChildPath(path, entry.Key)) }),
         ],
-        map.Place) { Mark = map.Mark };
+        map.Location) { Tag = map.Tag };
 
-    private YamlValue Write(YamlValue value, string path) => value switch
+    private YamlValue Rewrite(YamlValue value, string path) => value switch
     {
         YamlText text when path == Mounts => Mount(text),
         YamlText text when path is "services.*.build" or "services.*.build.context" =>
-            ServiceBuild.IsRemote(text.Text) ? text : text with { Text = Full(text.Text, text) },
+            ServiceBuild.IsRemote(text.Text) ? text : text with { Text = Absolute(text.Text, text) },
         YamlText text when path == "services.*.security_opt" && SecurityOptions.ProfilePath(text.Text) is { } file =>
-            text with { Text = text.Text[..^file.Length] + Full(file, text) },
-        YamlText text when Paths.Contains(path) => text with { Text = Full(text.Text, text) },
-        YamlList list => new YamlList([.. list.Items.Select(item => Write(item, path))], list.Place)
+            text with { Text = text.Text[..^file.Length] + Absolute(file, text) },
+        YamlText text when Paths.Contains(path) => text with { Text = Absolute(text.Text, text) },
+        YamlList list => new YamlList([.. list.Items.Select(item => Rewrite(item, path))], list.Location)
         {
-            Mark = list.Mark,
+            Tag = list.Tag,
         },
         // Only a bind mount's source is a path. Other sources are volume names.
-        YamlMap map when path != Mounts || map.Find("type") is YamlText { Text: "bind" } => Write(map, path),
+        YamlMap map when path != Mounts || map.Find("type") is YamlText { Text: "bind" } => Rewrite(map, path),
         _ => value,
     };
 
     private YamlText Mount(YamlText text) => ShortMount.Of(text.Text).Source is ['.', ..] source
-        ? text with { Text = Full(source, text) + text.Text[source.Length..] }
+        ? text with { Text = Absolute(source, text) + text.Text[source.Length..] }
         : text;
 
     /// <summary>A path that starts with an uninterpolated variable is kept, since it may be absolute.</summary>
-    private string Full(string path, YamlValue from) =>
-        path is [] or ['/' or '~' or '$', ..] || from.Place.Source.Folder == folder
+    private string Absolute(string path, YamlValue from) =>
+        path is [] or ['/' or '~' or '$', ..] || from.Location.Source.Folder == folder
             ? path
-            : Path.GetFullPath(path, from.Place.Source.Folder);
+            : Path.GetFullPath(path, from.Location.Source.Folder);
 }

@@ -7,24 +7,24 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
     private readonly List<string> _path = [];
 
     // An anchor can repeat a value in several places. Its error is reported only once.
-    private readonly HashSet<(ComposePlace, string)> _reported = [];
+    private readonly HashSet<(SourceLocation, string)> _reported = [];
 
     private long _expandedLength;
 
     public YamlMap Apply(YamlMap file) => new(
-        [.. file.Entries.Select(entry => IsUnread(entry.Key) ? entry : Apply(entry))], file.Place);
+        [.. file.Entries.Select(entry => IsIgnored(entry.Key) ? entry : Apply(entry))], file.Location);
 
     /// <summary>A user-defined <c>x-</c> key. Anchored content is interpolated where it is used.</summary>
     public static bool IsExtension(string key) => key.StartsWith("x-", StringComparison.Ordinal);
 
     /// <summary>A top-level extension other than our own, which is an ordinary section.</summary>
-    public static bool IsUnread(string key) => IsExtension(key) && key != "x-swarmnet-names";
+    public static bool IsIgnored(string key) => IsExtension(key) && key != "x-swarmnet-names";
 
     private YamlValue Apply(YamlValue value) => value switch
     {
         YamlText text => Apply(text),
-        YamlList list => new YamlList([.. list.Items.Select(Apply)], list.Place) { Mark = list.Mark },
-        YamlMap map => new YamlMap([.. map.Entries.Select(Apply)], map.Place) { Mark = map.Mark },
+        YamlList list => new YamlList([.. list.Items.Select(Apply)], list.Location) { Tag = list.Tag },
+        YamlMap map => new YamlMap([.. map.Entries.Select(Apply)], map.Location) { Tag = map.Tag },
         _ => value,
     };
 
@@ -42,19 +42,19 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
             return text;
         try
         {
-            var expanded = VariableText.Expand(text.Text, valueOf, name => problems.Warning(text.Place,
+            var expanded = VariableText.Expand(text.Text, valueOf, name => problems.Warning(text.Location,
                 $"the variable {name} is not set, so an empty string is used. Set a default with ${{{name}:-text}}"));
             _expandedLength += expanded.Length;
-            if (_expandedLength > YamlReader.Heaviest)
+            if (_expandedLength > YamlReader.MaxSize)
                 throw problems.Fatal(
-                    text.Place, $"after interpolation, the file is larger than {YamlReader.Heaviest / 1_000_000} MB");
+                    text.Location, $"after interpolation, the file is larger than {YamlReader.MaxSize / 1_000_000} MB");
             return text with { Text = expanded, IsQuoted = true };
         }
         catch (FormatException e)
         {
             // The value may be a password, so the error names only its key.
-            if (_reported.Add((text.Place, text.Text)))
-                problems.Error(text.Place, $"{string.Join('.', _path.Select(Shown.Short))}: {e.Message}");
+            if (_reported.Add((text.Location, text.Text)))
+                problems.Error(text.Location, $"{string.Join('.', _path.Select(Excerpt.Of))}: {e.Message}");
             return text;
         }
     }

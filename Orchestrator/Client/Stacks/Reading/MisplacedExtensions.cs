@@ -6,21 +6,21 @@ internal static class MisplacedExtensions
     public const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, and "
         + "x-swarmnet-autoscale or x-swarmnet-pod directly in a service";
 
-    public static bool IsOurs(string key) => key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase);
+    public static bool IsSwarmnetKey(string key) => key.StartsWith("x-swarmnet", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>A top-level extension has an effect only through an alias.</summary>
     /// <param name="file">before interpolation, when an alias still shares its scalars with its anchor</param>
     public static void WarnAtTopLevel(YamlMap file, ProblemList problems)
     {
         HashSet<YamlText>? used = null;
-        foreach (var entry in file.Entries.Where(entry => IsOurs(entry.Key) && Interpolation.IsUnread(entry.Key)))
+        foreach (var entry in file.Entries.Where(entry => IsSwarmnetKey(entry.Key) && Interpolation.IsIgnored(entry.Key)))
         {
-            used ??= file.Entries.Where(section => !Interpolation.IsUnread(section.Key))
+            used ??= file.Entries.Where(section => !Interpolation.IsIgnored(section.Key))
                 .SelectMany(section => ScalarsOf(section.Value))
                 .ToHashSet<YamlText>(ReferenceEqualityComparer.Instance);
             var scalars = ScalarsOf(entry.Value).ToArray();
             if (scalars.Length > 0 && !used.Overlaps(scalars))
-                problems.Warning(entry.KeyPlace, $"{Shown.Short(entry.Key)}: has no effect at the top level. {Advice}");
+                problems.Warning(entry.KeyLocation, $"{Excerpt.Of(entry.Key)}: has no effect at the top level. {Advice}");
         }
     }
 

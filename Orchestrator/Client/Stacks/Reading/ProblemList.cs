@@ -21,25 +21,25 @@ internal sealed class ProblemList
     public ImmutableArray<ComposeProblem> All =>
     [
         .. _all.OrderByDescending(problem => problem.IsError)
-            .ThenBy(problem => problem.Place.Source.Path, StringComparer.Ordinal)
-            .ThenBy(problem => problem.Place.Line),
+            .ThenBy(problem => problem.Location.Source.Path, StringComparer.Ordinal)
+            .ThenBy(problem => problem.Location.Line),
     ];
 
-    public void Error(ComposePlace place, string text)
+    public void Error(SourceLocation location, string text)
     {
-        if (Add(new ComposeProblem(place, text.Trim(), IsError: true)) && ++_errors >= MaxErrors)
+        if (Add(new ComposeProblem(location, text.Trim(), IsError: true)) && ++_errors >= MaxErrors)
             throw new ComposeException(All);
     }
 
-    public void Warning(ComposePlace place, string text) => Warn(new(place, text.Trim(), IsError: false));
+    public void Warning(SourceLocation location, string text) => Warn(new(location, text.Trim(), IsError: false));
 
-    public void Warning(ComposePlace place, string subject, string detail) =>
-        Warn(new(place, $"{subject}: {detail.Trim()}", IsError: false) { Subject = subject });
+    public void Warning(SourceLocation location, string subject, string detail) =>
+        Warn(new(location, $"{subject}: {detail.Trim()}", IsError: false) { Subject = subject });
 
     /// <summary>Records an error that ends the reading, and returns the exception to throw.</summary>
-    public ComposeException Fatal(ComposePlace place, string text)
+    public ComposeException Fatal(SourceLocation location, string text)
     {
-        Error(place, text);
+        Error(location, text);
         return new ComposeException(All);
     }
 
@@ -49,7 +49,7 @@ internal sealed class ProblemList
         if (_details.Contains(warning.Detail) || (_details.Count < MaxWarnings && _details.Add(warning.Detail)))
             Add(warning);
         else if (_details.Add(Omitted))
-            Add(new ComposeProblem(warning.Place, Omitted, IsError: false));
+            Add(new ComposeProblem(warning.Location, Omitted, IsError: false));
     }
 
     private bool Add(ComposeProblem problem)

@@ -19,59 +19,59 @@ internal sealed class ProjectReader(
 
     private YamlMap Read(ImmutableArray<ComposeFile> files)
     {
-        var (own, included) = (new List<YamlMap>(), new List<YamlMap>());
+        var (local, included) = (new List<YamlMap>(), new List<YamlMap>());
         foreach (var file in files)
         {
-            var next = ReadFile(file, new ComposePlace(file, 0)) ?? throw new ComposeException(problems.All);
+            var next = ReadFile(file, new SourceLocation(file, 0)) ?? throw new ComposeException(problems.All);
             if (next.Find("include") is { } include)
                 included.AddRange(ShortForms.List(include).Items.Select(item => Include(item, file)).OfType<YamlMap>());
-            own.Add(next.Without("include"));
+            local.Add(next.Without("include"));
         }
-        var late = LateExtends.Find(own, problems);
-        var merged = own.Select(file => ResolveExtends(file, late))
+        var late = LateExtends.Find(local, problems);
+        var merged = local.Select(file => ResolveExtends(file, late))
             .Aggregate((all, next) => FileMerge.Merge(all, next));
         var model = ResolveExtends(merged, skipped: []);
         return included.Count == 0 ? model : Override(included.Aggregate(Join), model);
     }
 
-    private YamlMap? ReadFile(ComposeFile file, ComposePlace named)
+    private YamlMap? ReadFile(ComposeFile file, SourceLocation origin)
     {
-        if (sources.ReadText(file.Path, named) is not { } text)
+        if (sources.ReadText(file.Path, origin) is not { } text)
             return null;
         sources.Variables.TryAdd(file, Variables);
         var value = YamlReader.Read(text, file, problems);
         if (value is not YamlMap map)
-            throw problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
+            throw problems.Fatal(value.Location, $"the file {(value.IsNull ? "is empty" : $"is {Excerpt.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
         MisplacedExtensions.WarnAtTopLevel(map, problems);
         return Variables.AreLiteral ? map : new Interpolation(Variables.Find, problems).Apply(map);
     }
 
-    private YamlMap? Include(YamlValue value, ComposeFile by)
+    private YamlMap? Include(YamlValue value, ComposeFile parent)
     {
-        WarnOfUnknownKeys(value, "include", "path", "project_directory", "env_file");
+        WarnAboutUnknownKeys(value, "include", "path", "project_directory", "env_file");
         var paths = value is YamlMap map ? map.Find("path") : value;
-        var files = Texts(paths).Select(path => sources.FullPath(path, by.Folder)).ToImmutableArray();
+        var files = Texts(paths).Select(path => sources.FullPath(path, parent.Folder)).ToImmutableArray();
         if (files.IsEmpty)
         {
-            problems.Error(value.Place, "include requires a file path, such as - ./db/compose.yml");
+            problems.Error(value.Location, "include requires a file path, such as - ./db/compose.yml");
             return null;
         }
-        if (files.FirstOrDefault(path => path == by.Path || including.Contains(path)) is { } cycle)
-            throw problems.Fatal(value.Place, $"{cycle} includes itself");
+        if (files.FirstOrDefault(path => path == parent.Path || including.Contains(path)) is { } cycle)
+            throw problems.Fatal(value.Location, $"{cycle} includes itself");
         if (including.Length >= MaxDepth)
-            throw problems.Fatal(value.Place, $"includes are nested more than {MaxDepth} files deep");
+            throw problems.Fatal(value.Location, $"includes are nested more than {MaxDepth} files deep");
         var folder = value is YamlMap options && options.Find("project_directory") is YamlText given
-            ? sources.FullPath(given.Text, by.Folder)
+            ? sources.FullPath(given.Text, parent.Folder)
             : Path.GetDirectoryName(files[0]) ?? "/";
-        var nested = Variables.Within(EnvironmentFiles(value, by, folder), value.Place, sources, problems);
-        return new ProjectReader(sources, problems, [.. including, by.Path, .. files], nested)
+        var nested = Variables.WithFiles(EnvironmentFiles(value, parent, folder), value.Location, sources, problems);
+        return new ProjectReader(sources, problems, [.. including, parent.Path, .. files], nested)
             .Read([.. files.Select(path => sources.Describe(path, folder))]);
     }
 
-    private ImmutableArray<string> EnvironmentFiles(YamlValue include, ComposeFile by, string folder) =>
-        include is YamlMap options && options.Find("env_file") is { } named
-            ? [.. Texts(named).Select(path => sources.FullPath(path, by.Folder))]
+    private ImmutableArray<string> EnvironmentFiles(YamlValue include, ComposeFile parent, string folder) =>
+        include is YamlMap options && options.Find("env_file") is { } origin
+            ? [.. Texts(origin).Select(path => sources.FullPath(path, parent.Folder))]
             : [Path.Join(folder, ProjectVariables.DefaultFile)];
 
     private static IEnumerable<string> Texts(YamlValue? value) =>
@@ -81,7 +81,7 @@ internal sealed class ProjectReader(
     private static YamlMap Override(YamlMap included, YamlMap model)
     {
         foreach (var section in included.Entries)
-            if (section.Value is YamlMap below && !Interpolation.IsUnread(section.Key))
+            if (section.Value is YamlMap below && !Interpolation.IsIgnored(section.Key))
                 model = model.With(section.Key,
                     model.Find(section.Key) is YamlMap above ? FileMerge.Merge(below, above, section.Key) : below);
         return model;
@@ -92,19 +92,19 @@ internal sealed class ProjectReader(
     {
         foreach (var section in included.Entries)
         {
-            if (section.Value is not YamlMap others || Interpolation.IsUnread(section.Key))
+            if (section.Value is not YamlMap others || Interpolation.IsIgnored(section.Key))
                 continue;
-            var own = model.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Place);
-            var seen = own.Entries.ToDictionary(entry => entry.Key, entry => entry.KeyPlace, StringComparer.Ordinal);
+            var local = model.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Location);
+            var seen = local.Entries.ToDictionary(entry => entry.Key, entry => entry.KeyLocation, StringComparer.Ordinal);
             var added = new List<YamlEntry>();
             foreach (var entry in others.Entries)
-                if (!seen.TryGetValue(entry.Key, out var place))
+                if (!seen.TryGetValue(entry.Key, out var location))
                     added.Add(entry);
-                else if (place != entry.KeyPlace)
-                    problems.Error(place, $"{section.Key}.{entry.Key} is also defined in the included file "
-                        + $"{entry.KeyPlace}: rename one of the two, or override it in a later file of the same "
+                else if (location != entry.KeyLocation)
+                    problems.Error(location, $"{section.Key}.{entry.Key} is also defined in the included file "
+                        + $"{entry.KeyLocation}: rename one of the two, or override it in a later file of the same "
                         + "include path list");
-            model = model.With(section.Key, new YamlMap([.. own.Entries, .. added], own.Place));
+            model = model.With(section.Key, new YamlMap([.. local.Entries, .. added], local.Location));
         }
         return model;
     }
@@ -114,71 +114,71 @@ internal sealed class ProjectReader(
         if (model.Find("services") is not YamlMap services)
             return model;
         if (services.Entries.Length > MaxServices)
-            throw problems.Fatal(services.Place, $"there are more than {MaxServices} services");
+            throw problems.Fatal(services.Location, $"there are more than {MaxServices} services");
         var entries = ImmutableArray.CreateBuilder<YamlEntry>(services.Entries.Length);
-        var weight = 0L;
+        var size = 0L;
         foreach (var entry in services.Entries)
         {
             var value = entry.Value is YamlMap service && !skipped.Contains(entry.Key)
-                ? Extended(service, services, 0) with { Mark = service.Mark }
+                ? Extended(service, services, 0) with { Tag = service.Tag }
                 : entry.Value;
-            weight += value.Weight;
-            if (weight > YamlReader.Heaviest)
-                throw problems.Fatal(entry.KeyPlace, "with extends resolved, the services are larger than "
-                    + $"{YamlReader.Heaviest / 1_000_000} MB");
+            size += value.Size;
+            if (size > YamlReader.MaxSize)
+                throw problems.Fatal(entry.KeyLocation, "with extends resolved, the services are larger than "
+                    + $"{YamlReader.MaxSize / 1_000_000} MB");
             entries.Add(entry with { Value = value });
         }
-        return model.With("services", new YamlMap(entries.ToImmutable(), services.Place) { Mark = services.Mark });
+        return model.With("services", new YamlMap(entries.ToImmutable(), services.Location) { Tag = services.Tag });
     }
 
     private YamlMap Extended(YamlMap service, YamlMap siblings, int depth)
     {
         if (service.Find(Extends) is not { } extends)
             return service;
-        var own = service.Without(Extends);
+        var local = service.Without(Extends);
         if (depth > MaxDepth)
             throw problems.Fatal(
-                extends.Place, $"the service extends itself, or extends is nested more than {MaxDepth} deep");
-        WarnOfUnknownKeys(extends, Extends, "service", "file");
+                extends.Location, $"the service extends itself, or extends is nested more than {MaxDepth} deep");
+        WarnAboutUnknownKeys(extends, Extends, "service", "file");
         var name = extends is YamlMap map ? map.Find("service") : extends;
         if (name is not YamlText { Text: var baseName })
         {
-            problems.Error(extends.Place, "extends requires a service name, as in extends: { service: base }");
-            return own;
+            problems.Error(extends.Location, "extends requires a service name, as in extends: { service: base }");
+            return local;
         }
         if (extends is YamlMap options && options.Find("file") is YamlText file)
         {
             if (ExtendedFile(file) is not { } other)
-                return own;
+                return local;
             siblings = other;
         }
         if (siblings.Find(baseName) is YamlMap found)
-            return FileMerge.Merge(Extended(found, siblings, depth + 1), own, FileMerge.Service);
-        problems.Error(name.Place, $"cannot extend service {baseName}: it is not defined. "
-            + Suggestions.DidYouMean(Shown.Short(baseName), siblings.Entries.Select(entry => entry.Key)));
-        return own;
+            return FileMerge.Merge(Extended(found, siblings, depth + 1), local, FileMerge.Service);
+        problems.Error(name.Location, $"cannot extend service {baseName}: it is not defined. "
+            + Suggestions.DidYouMean(Excerpt.Of(baseName), siblings.Entries.Select(entry => entry.Key)));
+        return local;
     }
 
     /// <summary>Not an error, because versions up to 0.4 deploy such files.</summary>
-    private void WarnOfUnknownKeys(YamlValue value, string path, params string[] known)
+    private void WarnAboutUnknownKeys(YamlValue value, string path, params string[] known)
     {
         foreach (var entry in (value as YamlMap)?.Entries ?? [])
             if (!known.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
-                problems.Warning(entry.KeyPlace, $"{path}.{Shown.Short(entry.Key)}: has no effect: the valid keys "
+                problems.Warning(entry.KeyLocation, $"{path}.{Excerpt.Of(entry.Key)}: has no effect: the valid keys "
                     + $"are {string.Join(", ", known)}");
     }
 
     /// <returns>the file's services section</returns>
     private YamlMap? ExtendedFile(YamlText file)
     {
-        var path = sources.FullPath(file.Text, file.Place.Source.Folder);
+        var path = sources.FullPath(file.Text, file.Location.Source.Folder);
         if (!_extended.TryGetValue(path, out var services))
         {
             var folder = Path.GetDirectoryName(path) ?? "/";
-            var model = ReadFile(sources.Describe(path, folder), file.Place);
+            var model = ReadFile(sources.Describe(path, folder), file.Location);
             _extended[path] = services = model?.Find("services") as YamlMap;
             if (model is not null && services is null)
-                problems.Error(file.Place, $"{path} has no services");
+                problems.Error(file.Location, $"{path} has no services");
         }
         return services;
     }

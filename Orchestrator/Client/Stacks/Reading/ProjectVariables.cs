@@ -1,26 +1,26 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>Variables for interpolation. The caller's environment takes precedence over <c>.env</c>.</summary>
-internal sealed class ProjectVariables(Func<string, string?> environment, IReadOnlyDictionary<string, string?> own)
+internal sealed class ProjectVariables(Func<string, string?> environment, IReadOnlyDictionary<string, string?> fromFiles)
 {
     public const string DefaultFile = ".env";
 
     /// <summary>Disables interpolation.</summary>
     public bool AreLiteral { get; init; }
 
-    public string? Find(string name) => environment(name) ?? own.GetValueOrDefault(name);
+    public string? Find(string name) => environment(name) ?? fromFiles.GetValueOrDefault(name);
 
     /// <summary>Adds the variables of env files, with lower precedence than the current ones.</summary>
     /// <param name="files">full paths</param>
-    /// <param name="named">the location that refers to the files</param>
-    /// <param name="areNeeded">a missing file is an error</param>
-    public ProjectVariables Within(
-        ImmutableArray<string> files, ComposePlace named, SourceFiles sources, ProblemList problems,
-        bool areNeeded = false)
+    /// <param name="origin">the location that refers to the files</param>
+    /// <param name="areRequired">a missing file is an error</param>
+    public ProjectVariables WithFiles(
+        ImmutableArray<string> files, SourceLocation origin, SourceFiles sources, ProblemList problems,
+        bool areRequired = false)
     {
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var path in files)
-            if (sources.ReadText(path, named, areNeeded) is { } text)
+            if (sources.ReadText(path, origin, areRequired) is { } text)
                 EnvironmentFile.Read(text, sources.Describe(path), Find, values, problems);
         return new ProjectVariables(Find, values) { AreLiteral = AreLiteral };
     }

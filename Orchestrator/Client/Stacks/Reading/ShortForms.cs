@@ -8,35 +8,35 @@ internal static class ShortForms
     {
         var sign = text.Text.IndexOf('=', StringComparison.Ordinal);
         return sign < 0
-            ? new YamlEntry(text.Text, text.Place, YamlText.Null(text.Place))
-            : new YamlEntry(text.Text[..sign], text.Place, new YamlText(text.Text[(sign + 1)..], true, text.Place));
+            ? new YamlEntry(text.Text, text.Location, YamlText.Null(text.Location))
+            : new YamlEntry(text.Text[..sign], text.Location, new YamlText(text.Text[(sign + 1)..], true, text.Location));
     });
 
     /// <summary><c>[a, b]</c> as <c>{a: null, b: null}</c>; null as <see cref="Pairs"/>.</summary>
     public static YamlMap? Names(YamlValue value) =>
-        ToMap(value, text => new YamlEntry(text.Text, text.Place, YamlText.Null(text.Place)));
+        ToMap(value, text => new YamlEntry(text.Text, text.Location, YamlText.Null(text.Location)));
 
     /// <summary>A <c>build</c> that is a string names only the context.</summary>
     public static YamlValue Build(YamlValue value) =>
-        value is YamlText ? new YamlMap([new YamlEntry("context", value.Place, value)], value.Place) : value;
+        value is YamlText ? new YamlMap([new YamlEntry("context", value.Location, value)], value.Location) : value;
 
     /// <summary>Wraps a single value in a list.</summary>
     public static YamlList List(YamlValue value) => value switch
     {
         YamlList list => list,
-        { IsNull: true } => new YamlList([], value.Place),
-        _ => new YamlList([value with { Mark = YamlMark.None }], value.Place) { Mark = value.Mark },
+        { IsNull: true } => new YamlList([], value.Location),
+        _ => new YamlList([value with { Tag = MergeTag.None }], value.Location) { Tag = value.Tag },
     };
 
     /// <summary><c>extra_hosts</c> as a list: <c>{db: [a, b]}</c> becomes <c>[db:a, db:b]</c>.</summary>
     public static YamlList Hosts(YamlValue value) => value is not YamlMap map ? List(value) : new YamlList(
         [
             .. from entry in map.Entries
-               where entry.Value.Mark != YamlMark.Reset
+               where entry.Value.Tag != MergeTag.Reset
                from item in entry.Value is YamlList list ? list.Items : ImmutableArray.Create(entry.Value)
-               select item is YamlText text ? new YamlText($"{entry.Key}:{text.Text}", true, text.Place) : item,
+               select item is YamlText text ? new YamlText($"{entry.Key}:{text.Text}", true, text.Location) : item,
         ],
-        map.Place);
+        map.Location);
 
     private static YamlMap? ToMap(YamlValue value, Func<YamlText, YamlEntry> toEntry)
     {
@@ -48,7 +48,7 @@ internal static class ShortForms
         var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
         foreach (var entry in list.Items.Cast<YamlText>().Select(toEntry))
             entries[entry.Key] = entry;
-        return new YamlMap([.. entries.Values], list.Place) { Mark = list.Mark };
+        return new YamlMap([.. entries.Values], list.Location) { Tag = list.Tag };
     }
 }
 
@@ -59,12 +59,12 @@ internal readonly record struct ShortPort(string HostIp, string Published, strin
     {
         var slash = text.IndexOf('/', StringComparison.Ordinal);
         var (ports, protocol) = slash < 0 ? (text, "") : (text[..slash], text[(slash + 1)..]);
-        var (rest, target) = CutLast(ports);
-        var (host, published) = CutLast(rest);
+        var (rest, target) = SplitLast(ports);
+        var (host, published) = SplitLast(rest);
         return new ShortPort(host.Trim('[', ']'), published, target, protocol);
     }
 
-    private static (string Before, string Last) CutLast(string text)
+    private static (string Before, string Last) SplitLast(string text)
     {
         var colon = text.LastIndexOf(':');
         return colon < 0 ? ("", text) : (text[..colon], text[(colon + 1)..]);

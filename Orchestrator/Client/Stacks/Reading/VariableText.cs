@@ -12,7 +12,7 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
     private const int MaxDepth = 16;
     private const int MaxLength = 1_000_000;
 
-    private int _at;
+    private int _position;
 
     /// <param name="onUnset">called with the name of each unset variable that expands to an empty string</param>
     /// <param name="onKept">if given, an unknown <c>$NAME</c> is kept and reported through this callback; for env
@@ -31,13 +31,13 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
         if (depth > MaxDepth)
             throw new FormatException($"more than {MaxDepth} variables are nested in each other");
         var result = new StringBuilder();
-        while (_at < text.Length && (depth == 0 || text[_at] != '}'))
+        while (_position < text.Length && (depth == 0 || text[_position] != '}'))
         {
-            var literalLength = text.AsSpan(_at).IndexOfAny('$', depth == 0 ? '$' : '}');
-            var end = literalLength < 0 ? text.Length : _at + literalLength;
-            result.Append(text, _at, end - _at);
-            _at = end;
-            if (_at < text.Length && text[_at] == '$')
+            var literalLength = text.AsSpan(_position).IndexOfAny('$', depth == 0 ? '$' : '}');
+            var end = literalLength < 0 ? text.Length : _position + literalLength;
+            result.Append(text, _position, end - _position);
+            _position = end;
+            if (_position < text.Length && text[_position] == '$')
                 result.Append(ReadVariable(isUsed, depth));
             if (result.Length > MaxLength)
                 throw new FormatException($"after interpolation, the value is longer than {MaxLength} characters");
@@ -47,7 +47,7 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
 
     private string ReadVariable(bool isUsed, int depth)
     {
-        _at++;
+        _position++;
         if (Accept('$'))
             return "$";
         if (Accept('{'))
@@ -74,7 +74,7 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
             return value ?? Unset(name, isUsed);
         if (Accept(':') && value?.Length == 0)
             value = null;
-        var op = _at < text.Length ? text[_at++] : '\0';
+        var op = _position < text.Length ? text[_position++] : '\0';
         if (op is not ('-' or '?' or '+'))
             throw new FormatException(
                 $"${{{name} is not closed by a }}: write ${{{name}}}, or ${{{name}:-text}} with a default");
@@ -90,8 +90,8 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
         };
     }
 
-    private static FormatException Missing(string name, string why) => new(
-        $"the variable {name} is required{(why.Length > 0 ? $" ({why})" : "")}: set it in the environment or in .env");
+    private static FormatException Missing(string name, string reason) => new(
+        $"the variable {name} is required{(reason.Length > 0 ? $" ({reason})" : "")}: set it in the environment or in .env");
 
     private string Unset(string name, bool isUsed)
     {
@@ -100,20 +100,20 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
         return "";
     }
 
-    private bool Accept(char wanted)
+    private bool Accept(char expected)
     {
-        if (_at >= text.Length || text[_at] != wanted)
+        if (_position >= text.Length || text[_position] != expected)
             return false;
-        _at++;
+        _position++;
         return true;
     }
 
     private string TakeName()
     {
-        var start = _at;
-        while (_at < text.Length
-            && (char.IsAsciiLetter(text[_at]) || text[_at] == '_' || (_at > start && char.IsAsciiDigit(text[_at]))))
-            _at++;
-        return text[start.._at];
+        var start = _position;
+        while (_position < text.Length
+            && (char.IsAsciiLetter(text[_position]) || text[_position] == '_' || (_position > start && char.IsAsciiDigit(text[_position]))))
+            _position++;
+        return text[start.._position];
     }
 }

@@ -8,15 +8,15 @@ namespace Orchestrator.Client.Stacks.Reading;
 internal sealed partial class YamlReader
 {
     /// <summary>The maximum expanded size in bytes. Nested aliases could otherwise exhaust memory.</summary>
-    public const long Heaviest = 8_000_000;
+    public const long MaxSize = 8_000_000;
 
     private const int MaxDepth = 64;
     private const string MergeKey = "<<";
 
     /// <summary>A non-breaking space, which YAML does not treat as whitespace.</summary>
-    private const char HardSpace = '\u00a0';
+    private const char Nbsp = '\u00a0';
 
-    private const string HardSpaceError =
+    private const string NbspError =
         "this line contains a non-breaking space, perhaps copied from a web page: replace it with a regular space";
 
     private readonly string _text;
@@ -24,9 +24,9 @@ internal sealed partial class YamlReader
     private readonly ComposeFile _file;
     private readonly ProblemList _problems;
     private readonly Dictionary<string, YamlValue> _anchors = new(StringComparer.Ordinal);
-    private bool _allowsRepeats;
+    private bool _allowsDuplicates;
     private int _linesBefore;
-    private long _weight;
+    private long _size;
     private Mark _last = Mark.Empty;
 
     private YamlReader(string text, ComposeFile file, ProblemList problems) =>
@@ -43,14 +43,14 @@ internal sealed partial class YamlReader
     public static List<YamlValue> ReadAll(
         IEnumerable<(string Text, int Line)> parts, ComposeFile file, ProblemList problems)
     {
-        var (documents, weight) = (new List<YamlValue>(), 0L);
+        var (documents, size) = (new List<YamlValue>(), 0L);
         foreach (var (text, line) in parts)
         {
             var part = Parse(new YamlReader(text, file, problems)
             {
-                _allowsRepeats = true, _linesBefore = line - 1, _weight = weight,
+                _allowsDuplicates = true, _linesBefore = line - 1, _size = size,
             }, reader => reader.ReadDocuments());
-            weight += part.Sum(document => document.Weight);
+            size += part.Sum(document => document.Size);
             documents.AddRange(part);
         }
         return documents;
@@ -58,7 +58,7 @@ internal sealed partial class YamlReader
 
     private static T Parse<T>(YamlReader reader, Func<YamlReader, T> read)
     {
-        var weight = reader._weight;
+        var size = reader._size;
         try
         {
             return read(reader);
@@ -69,7 +69,7 @@ internal sealed partial class YamlReader
             // The scanner rejects this valid form, which Helm's nindent produces. Retry without the spaces.
             return Parse(new(LeadingBlankLine().Replace(reader._text, ""), reader._file, reader._problems)
             {
-                _allowsRepeats = reader._allowsRepeats, _linesBefore = reader._linesBefore, _weight = weight,
+                _allowsDuplicates = reader._allowsDuplicates, _linesBefore = reader._linesBefore, _size = size,
             }, read);
         }
         catch (YamlException e)
@@ -91,7 +91,7 @@ internal sealed partial class YamlReader
     {
         NextEvent();
         if (NextEvent() is StreamEnd)
-            return YamlText.Null(new ComposePlace(_file, 1));
+            return YamlText.Null(new SourceLocation(_file, 1));
         var value = ReadValue(0);
         NextEvent();
         var next = NextEvent();
@@ -112,19 +112,19 @@ internal sealed partial class YamlReader
         return documents;
     }
 
-    private ComposeException SyntaxError(Mark at, string why) => NonYamlError(at) ?? _problems.Fatal(PlaceOf(at),
-        $"invalid YAML: {why.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines");
+    private ComposeException SyntaxError(Mark at, string reason) => NonYamlError(at) ?? _problems.Fatal(LocationOf(at),
+        $"invalid YAML: {reason.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines");
 
     /// <summary>Detects Markdown or a template in the line of an error or an adjacent one.</summary>
     private ComposeException? NonYamlError(Mark at)
     {
         foreach (var (index, line) in _text.Split('\n').Index().Skip((int)at.Line - 2).Take(3))
         {
-            var place = new ComposePlace(_file, _linesBefore + index + 1);
+            var location = new SourceLocation(_file, _linesBefore + index + 1);
             if (CodeFence().IsMatch(line))
-                return _problems.Fatal(place, "this line has a Markdown code fence (```): remove both fences");
+                return _problems.Fatal(location, "this line has a Markdown code fence (```): remove both fences");
             if (UnquotedTemplate().IsMatch(line))
-                return _problems.Fatal(place, "this line has an unrendered template: render the file first, as with "
+                return _problems.Fatal(location, "this line has an unrendered template: render the file first, as with "
                     + "helm template, or quote a value that starts with {{");
         }
         return null;
@@ -147,16 +147,16 @@ internal sealed partial class YamlReader
         {
             var text = lines[line - 1];
             var indentation = text[..^text.TrimStart().Length];
-            var place = new ComposePlace(_file, _linesBefore + (int)line);
+            var location = new SourceLocation(_file, _linesBefore + (int)line);
             if (indentation.Contains('\t', StringComparison.Ordinal))
-                return _problems.Fatal(place, "this line is indented with a tab: YAML allows only spaces");
-            if (!isTab && (indentation.Contains(HardSpace, StringComparison.Ordinal) || IsAfterColon(text)))
-                return _problems.Fatal(place, HardSpaceError);
+                return _problems.Fatal(location, "this line is indented with a tab: YAML allows only spaces");
+            if (!isTab && (indentation.Contains(Nbsp, StringComparison.Ordinal) || HasNbspAfterColon(text)))
+                return _problems.Fatal(location, NbspError);
         }
         return null;
     }
 
-    private static bool IsAfterColon(string text) => text.Contains($":{HardSpace}", StringComparison.Ordinal);
+    private static bool HasNbspAfterColon(string text) => text.Contains($":{Nbsp}", StringComparison.Ordinal);
 
     private ParsingEvent NextEvent()
     {
@@ -171,18 +171,18 @@ internal sealed partial class YamlReader
         if (depth > MaxDepth)
             throw ErrorAt(next, $"this value is nested more than {MaxDepth} levels deep");
         if (next is AnchorAlias { Value.Value: var alias })
-            return AddWeight(next, _anchors.GetValueOrDefault(alias)
+            return AddSize(next, _anchors.GetValueOrDefault(alias)
                 ?? throw ErrorAt(next, $"alias *{alias} is used before anchor &{alias} is fully defined"));
-        var place = PlaceOf(next.Start);
+        var location = LocationOf(next.Start);
         var value = next switch
         {
             Scalar text when text.Value.Contains('\0', StringComparison.Ordinal) =>
                 throw ErrorAt(next, "the value contains a NUL byte"),
-            Scalar { Style: ScalarStyle.Plain, Value: var scalar } when scalar.StartsWith(HardSpace)
-                || IsAfterColon(scalar) => throw ErrorAt(next, HardSpaceError),
-            Scalar text => AddWeight(next, ReadText(text, place)),
-            SequenceStart => ReadList(place, depth),
-            MappingStart => ReadMap(place, depth),
+            Scalar { Style: ScalarStyle.Plain, Value: var scalar } when scalar.StartsWith(Nbsp)
+                || HasNbspAfterColon(scalar) => throw ErrorAt(next, NbspError),
+            Scalar text => AddSize(next, ReadText(text, location)),
+            SequenceStart => ReadList(location, depth),
+            MappingStart => ReadMap(location, depth),
             _ => throw ErrorAt(next, "invalid YAML: a value is missing here"),
         };
         var node = (NodeEvent)next;
@@ -192,78 +192,78 @@ internal sealed partial class YamlReader
         return value;
     }
 
-    private YamlText ReadText(Scalar text, ComposePlace place)
+    private YamlText ReadText(Scalar text, SourceLocation location)
     {
         if (text.Style == ScalarStyle.Plain
             && text.Value is ['“' or '”' or '„' or '‘' or '’', .., '“' or '”' or '‘' or '’'])
-            _problems.Warning(place, "typographic quotes become part of the value: to quote it, use straight "
+            _problems.Warning(location, "typographic quotes become part of the value: to quote it, use straight "
                 + "quotes (\" or ')");
-        return new YamlText(text.Value, IsText(text), place);
+        return new YamlText(text.Value, IsText(text), location);
     }
 
     private static bool IsText(Scalar text) =>
         text.Style != ScalarStyle.Plain || (!text.Tag.IsEmpty && text.Tag.Value == "tag:yaml.org,2002:str");
 
-    private YamlValue AddWeight(ParsingEvent at, YamlValue value)
+    private YamlValue AddSize(ParsingEvent at, YamlValue value)
     {
-        _weight += value.Weight;
-        return _weight <= Heaviest ? value
-            : throw ErrorAt(at, $"with all aliases expanded, the file is larger than {Heaviest / 1_000_000} MB");
+        _size += value.Size;
+        return _size <= MaxSize ? value
+            : throw ErrorAt(at, $"with all aliases expanded, the file is larger than {MaxSize / 1_000_000} MB");
     }
 
     private YamlValue ApplyTag(YamlValue value, NodeEvent node) => node.Tag.IsEmpty ? value : node.Tag.Value switch
     {
-        "!reset" => YamlText.Null(value.Place) with { Mark = YamlMark.Reset },
-        "!override" => value with { Mark = YamlMark.Override },
+        "!reset" => YamlText.Null(value.Location) with { Tag = MergeTag.Reset },
+        "!override" => value with { Tag = MergeTag.Override },
         ['!', _, ..] other => throw ErrorAt(node, $"unknown tag {other}: only !reset and !override are supported"),
         _ => value,
     };
 
-    private YamlList ReadList(ComposePlace place, int depth)
+    private YamlList ReadList(SourceLocation location, int depth)
     {
         var items = ImmutableArray.CreateBuilder<YamlValue>();
-        while (!Ends<SequenceEnd>())
+        while (!TryConsume<SequenceEnd>())
             items.Add(ReadValue(depth + 1));
-        return new YamlList(items.ToImmutable(), place);
+        return new YamlList(items.ToImmutable(), location);
     }
 
-    private YamlMap ReadMap(ComposePlace place, int depth)
+    private YamlMap ReadMap(SourceLocation location, int depth)
     {
         var byKey = new Dictionary<string, YamlEntry>(StringComparer.Ordinal);
         var entries = ImmutableArray.CreateBuilder<YamlEntry>();
         var merged = new List<YamlMap>();
-        while (!Ends<MappingEnd>())
+        while (!TryConsume<MappingEnd>())
         {
             if (ReadValue(depth + 1) is not YamlText key)
-                throw NonYamlError(_last) ?? _problems.Fatal(place, "a list or a map cannot be used as a key");
+                throw NonYamlError(_last) ?? _problems.Fatal(location, "a list or a map cannot be used as a key");
             var value = ReadValue(depth + 1);
-            var added = new YamlEntry(key.Text, key.Place, value);
+            var added = new YamlEntry(key.Text, key.Location, value);
             if (key is { Text: MergeKey, IsQuoted: false })
                 merged.AddRange(MergeSources(value));
             else if (byKey.TryAdd(key.Text, added))
                 entries.Add(added);
-            else if (!(_allowsRepeats && value is YamlText { Text: var text }
+            else if (!(_allowsDuplicates && value is YamlText { Text: var text }
                 && text == (byKey[key.Text].Value as YamlText)?.Text))
                 _problems.Error(
-                    key.Place, $"duplicate key {key.Text}: first defined on line {byKey[key.Text].KeyPlace.Line}");
+                    key.Location, $"duplicate key {key.Text}: first defined on line {byKey[key.Text].KeyLocation.Line}");
         }
         foreach (var entry in merged.SelectMany(source => source.Entries))
             if (byKey.TryAdd(entry.Key, entry))
                 entries.Add(entry);
-        return new YamlMap(entries.ToImmutable(), place);
+        return new YamlMap(entries.ToImmutable(), location);
     }
 
     private IEnumerable<YamlMap> MergeSources(YamlValue merged) => merged switch
     {
         YamlMap map => [map],
         YamlList list when list.Items.All(item => item is YamlMap) => list.Items.Cast<YamlMap>(),
-        _ => throw _problems.Fatal(merged.Place, "<< requires a map or a list of maps, as in <<: *defaults"),
+        _ => throw _problems.Fatal(merged.Location, "<< requires a map or a list of maps, as in <<: *defaults"),
     };
 
-    private bool Ends<TEnd>()
+    private bool TryConsume<TEnd>()
         where TEnd : ParsingEvent => _parser.TryConsume<TEnd>(out _);
 
-    private ComposeException ErrorAt(ParsingEvent at, string text) => _problems.Fatal(PlaceOf(at.Start), text);
+    private ComposeException ErrorAt(ParsingEvent at, string text) => _problems.Fatal(LocationOf(at.Start), text);
 
-    private ComposePlace PlaceOf(Mark mark) => new(_file, _linesBefore + (int)Math.Max(1, mark.Line));
+    private SourceLocation LocationOf(Mark mark) => new(_file, _linesBefore + (int)Math.Max(1, mark.Line));
 }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>How a value is merged with that of an earlier file.</summary>
-internal enum YamlMark
+internal enum MergeTag
 {
     None,
 
@@ -13,48 +13,48 @@ internal enum YamlMark
 }
 
 /// <summary>A YAML value with its location. Scalars, including numbers, keep their source text.</summary>
-internal abstract record YamlValue(ComposePlace Place)
+internal abstract record YamlValue(SourceLocation Location)
 {
-    protected const long OwnWeight = 16;
+    protected const long Overhead = 16;
 
-    public YamlMark Mark { get; init; }
+    public MergeTag Tag { get; init; }
 
     /// <summary>The approximate size in bytes, with all aliases expanded.</summary>
-    public abstract long Weight { get; }
+    public abstract long Size { get; }
 
     public virtual bool IsNull => false;
 }
 
-internal sealed record YamlText(string Text, bool IsQuoted, ComposePlace Place) : YamlValue(Place)
+internal sealed record YamlText(string Text, bool IsQuoted, SourceLocation Location) : YamlValue(Location)
 {
-    public override long Weight => OwnWeight + Text.Length;
+    public override long Size => Overhead + Text.Length;
 
     public override bool IsNull => !IsQuoted && Text is "" or "~" or "null" or "Null" or "NULL";
 
-    public static YamlText Null(ComposePlace place) => new("", false, place);
+    public static YamlText Null(SourceLocation location) => new("", false, location);
 }
 
-internal sealed record YamlList(ImmutableArray<YamlValue> Items, ComposePlace Place) : YamlValue(Place)
+internal sealed record YamlList(ImmutableArray<YamlValue> Items, SourceLocation Location) : YamlValue(Location)
 {
-    public override long Weight { get; } = OwnWeight + Items.Sum(item => item.Weight);
+    public override long Size { get; } = Overhead + Items.Sum(item => item.Size);
 
     /// <summary>A warning from the merge that produced this list; reported when the list is used.</summary>
     public string? Warning { get; init; }
 }
 
-internal sealed record YamlMap(ImmutableArray<YamlEntry> Entries, ComposePlace Place) : YamlValue(Place)
+internal sealed record YamlMap(ImmutableArray<YamlEntry> Entries, SourceLocation Location) : YamlValue(Location)
 {
-    public override long Weight { get; } =
-        OwnWeight + Entries.Sum(entry => OwnWeight + entry.Key.Length + entry.Value.Weight);
+    public override long Size { get; } =
+        Overhead + Entries.Sum(entry => Overhead + entry.Key.Length + entry.Value.Size);
 
     /// <summary>null if the key is absent or its value is null.</summary>
     public YamlValue? Find(string key) =>
         Entries.FirstOrDefault(entry => entry.Key == key)?.Value is { IsNull: false } value ? value : null;
 
     public YamlMap With(string key, YamlValue value) => new(
-        [.. Entries.Where(entry => entry.Key != key), new YamlEntry(key, value.Place, value)], Place) { Mark = Mark };
+        [.. Entries.Where(entry => entry.Key != key), new YamlEntry(key, value.Location, value)], Location) { Tag = Tag };
 
-    public YamlMap Without(string key) => new([.. Entries.Where(entry => entry.Key != key)], Place) { Mark = Mark };
+    public YamlMap Without(string key) => new([.. Entries.Where(entry => entry.Key != key)], Location) { Tag = Tag };
 }
 
-internal sealed record YamlEntry(string Key, ComposePlace KeyPlace, YamlValue Value);
+internal sealed record YamlEntry(string Key, SourceLocation KeyLocation, YamlValue Value);

@@ -5,8 +5,8 @@ using System.Text;
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>Writes YAML that parses back to the same values.</summary>
-/// <param name="dollarsAreText">escape <c>$</c> as <c>$$</c>, so that it does not start a variable</param>
-internal sealed class YamlWriter(bool dollarsAreText)
+/// <param name="escapeDollars">escape <c>$</c> as <c>$$</c>, so that it does not start a variable</param>
+internal sealed class YamlWriter(bool escapeDollars)
 {
     private const string Indent = "  ";
 
@@ -17,8 +17,8 @@ internal sealed class YamlWriter(bool dollarsAreText)
     /// <summary>Words that other YAML parsers read as a Boolean or null.</summary>
     private static readonly string[] Keywords = ["true", "false", "yes", "no", "on", "off", "y", "n", "null"];
 
-    public static string Write(YamlMap file, bool dollarsAreText) =>
-        string.Join('\n', new YamlWriter(dollarsAreText).Lines(file)) + "\n";
+    public static string Write(YamlMap file, bool escapeDollars) =>
+        string.Join('\n', new YamlWriter(escapeDollars).Lines(file)) + "\n";
 
     private IEnumerable<string> Lines(YamlValue value) => value switch
     {
@@ -40,7 +40,7 @@ internal sealed class YamlWriter(bool dollarsAreText)
     {
         { IsNull: true } => "null",
         YamlText text => Quoted(
-            dollarsAreText ? text.Text.Replace("$", "$$", StringComparison.Ordinal) : text.Text, text.IsQuoted),
+            escapeDollars ? text.Text.Replace("$", "$$", StringComparison.Ordinal) : text.Text, text.IsQuoted),
         YamlMap => "{}",
         _ => "[]",
     };

@@ -96,8 +96,8 @@ public static class Forecaster
     private static float Trend(float[] values, int origin, int target)
     {
         Span<float> changes = stackalloc float[TrendWindow];
-        for (var back = 0; back < changes.Length; back++)
-            changes[back] = At(values, origin - back) - At(values, origin - back - 1);
+        for (var lag = 0; lag < changes.Length; lag++)
+            changes[lag] = At(values, origin - lag) - At(values, origin - lag - 1);
         return Math.Max(0, values[origin] + (LowerMedian(changes, atLeast: 3) * (target - origin)));
     }
 
@@ -126,8 +126,8 @@ public static class Forecaster
         Span<float> ratios = stackalloc float[LevelWindow];
         for (var step = firstOrigin; step < levels.Length; step++)
         {
-            for (var back = 0; back < ratios.Length; back++)
-                ratios[back] = (At(values, step - back) + damping) / (At(pattern, step - back) + damping);
+            for (var lag = 0; lag < ratios.Length; lag++)
+                ratios[lag] = (At(values, step - lag) + damping) / (At(pattern, step - lag) + damping);
             var level = LowerMedian(ratios, atLeast: 3);
             // Unusual load at night says little about the day's peak, and would multiply it.
             levels[step] = float.IsNaN(level) ? 1 : Math.Min(level, 2);

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Autoscaling.Forecasting;
 public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
 {
     /// <summary>Per second. A lower predicted rate neither scales a service up from zero nor keeps it up.</summary>
-    private const double WakingRequests = 1.0 / 60;
+    private const double MinRequestRate = 1.0 / 60;
 
     /// <summary>The history receives the last samples of a step a little after its end.</summary>
     private static readonly TimeSpan RecordingDelay = TimeSpan.FromSeconds(15);
@@ -42,7 +42,7 @@ public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
         {
             if (!forecast.BeatsNaive || forecast.PeakAt(now) is not { } peak)
                 continue;
-            if (metric == AutoscaleMetric.Requests && peak >= WakingRequests)
+            if (metric == AutoscaleMetric.Requests && peak >= MinRequestRate)
                 floor = Math.Max(floor, 1);
             foreach (var target in policy.Targets.Where(target => target.Metric == metric))
             {

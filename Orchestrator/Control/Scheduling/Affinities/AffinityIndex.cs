@@ -18,10 +18,10 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     public GroupAffinities For(SchedulingRequest request)
     {
         var parsed = PlacementLabels.Parsed(request.Spec);
-        if (parsed.All.IsEmpty && !parsed.HasUnreadable)
+        if (parsed.All.IsEmpty && !parsed.HasInvalid)
             return GroupAffinities.None;
         return new GroupAffinities(
-            [.. parsed.All.Select(affinity => TermOf(affinity, request))], this, parsed.HasUnreadable);
+            [.. parsed.All.Select(affinity => TermOf(affinity, request))], this, parsed.HasInvalid);
     }
 
     /// <summary>The services that the group has a hard, positive affinity to.</summary>
@@ -35,13 +35,13 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             _ => ServicesOf(affinity, request),
         });
 
-    public IEnumerable<int> NodesIn(NodeAttribute topology, string place)
+    public IEnumerable<int> NodesIn(NodeAttribute topology, string domain)
     {
         if (!_domains.TryGetValue(topology.Key, out var nodes))
             _domains.Add(topology.Key, nodes = table.All.ToArray()
                 .Where(candidate => topology.ValueOf(candidate.Node) is not null)
                 .ToLookup(candidate => topology.ValueOf(candidate.Node)!, candidate => candidate.Index));
-        return nodes[place];
+        return nodes[domain];
     }
 
     public IEnumerable<int> NodesWithout(NodeAttribute topology) => table.All.ToArray()
@@ -49,7 +49,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     private AffinityTerm TermOf(Affinity affinity, SchedulingRequest request)
     {
-        var term = new AffinityTerm(affinity, Names(affinity, request.Service, request.Spec, request), table);
+        var term = new AffinityTerm(affinity, Matches(affinity, request.Service, request.Spec, request), table);
         switch (affinity.Key)
         {
             case AffinityKey.Image:
@@ -64,19 +64,19 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
                 break;
         }
         if (!state.Standalones.IsEmpty && request.Spec.Namespace.Length == 0)
-            term.AddAll(state.Standalones.Values.Where(container => Names(affinity, container))
+            term.AddAll(state.Standalones.Values.Where(container => Matches(affinity, container))
                 .Select(container => table.Find(container.NodeId.Value)?.Index).OfType<int>());
         return term;
     }
 
     /// <summary>A stopped container matches affinities, as in classic Swarm, but not anti-affinities.</summary>
-    private static bool Names(Affinity affinity, StandaloneContainer container) =>
+    private static bool Matches(Affinity affinity, StandaloneContainer container) =>
         (container.IsActive || !affinity.IsNegative) && affinity.Key switch
         {
             AffinityKey.Task =>
-                affinity.Names([container.Name, container.ContainerId, string.Concat(container.ContainerId.Take(12))]),
-            AffinityKey.Label => container.Labels.TryGetValue(affinity.Label, out var value) && affinity.Names([value]),
-            AffinityKey.Image => affinity.Names(ImageName.NamesOf(container.Image).AsSpan()),
+                affinity.MatchesAny([container.Name, container.ContainerId, string.Concat(container.ContainerId.Take(12))]),
+            AffinityKey.Label => container.Labels.TryGetValue(affinity.Label, out var value) && affinity.MatchesAny([value]),
+            AffinityKey.Image => affinity.MatchesAny(ImageName.NamesOf(container.Image).AsSpan()),
             _ => false,
         };
 
@@ -92,13 +92,13 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     /// <summary>A task on a lost node stays desired until its replacement runs, and must not attract it.</summary>
     private bool HasReplacement(ServiceTask task) => state.TasksOf(task.ServiceId).Values
-        .Any(other => other.Id != task.Id && other.Place == task.Place && other.Desired <= TaskState.Complete);
+        .Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey && other.Desired <= TaskState.Complete);
 
     private int[] NodesByImage(Affinity affinity)
     {
         if (!_byImage.TryGetValue(affinity.Text, out var nodes))
             _byImage.Add(affinity.Text, nodes = [.. table.All.ToArray()
-                .Where(candidate => affinity.Names(candidate.Node.Description.Images.AsSpan())
+                .Where(candidate => affinity.MatchesAny(candidate.Node.Description.Images.AsSpan())
                     || state.TasksOn(candidate.Node.Id).Values.Any(task => UsesImage(affinity, task)))
                 .Select(candidate => candidate.Index)]);
         return nodes;
@@ -115,7 +115,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         if (!_imageNames.TryGetValue(key, out var names))
             _imageNames.Add(key, names = [.. state.SpecOf(task).Template.AllImages().SelectMany(
                 image => ImageName.NamesOf(image))]);
-        return affinity.Names(names.AsSpan());
+        return affinity.MatchesAny(names.AsSpan());
     }
 
     /// <summary>The services that match the affinity, possibly including the group's own.</summary>
@@ -132,12 +132,12 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         if (affinity is { Key: AffinityKey.Service, LiteralValue: { } name })
         {
             var named = affinity.IncludesSelf ? state.Service(request.Service) : state.ResolveService(name);
-            return named is not null && Names(affinity, named.Id, named.Spec, request) ? [named.Id] : [];
+            return named is not null && Matches(affinity, named.Id, named.Spec, request) ? [named.Id] : [];
         }
         var all = affinity is { Key: AffinityKey.Label or AffinityKey.Stack, LiteralValue: { } value }
             ? ValuesOf(affinity, value, request).SelectMany(item => ServicesByLabel(affinity.Label)[item]).Distinct()
             : state.Services.Values;
-        return [.. all.Where(found => Names(affinity, found.Id, found.Spec, request)).Select(found => found.Id)];
+        return [.. all.Where(found => Matches(affinity, found.Id, found.Spec, request)).Select(found => found.Id)];
     }
 
     private static IEnumerable<string> ValuesOf(Affinity affinity, string value, SchedulingRequest request) =>
@@ -152,16 +152,16 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return services;
     }
 
-    private static bool Names(Affinity affinity, ServiceId id, ServiceSpec spec, SchedulingRequest request) =>
+    private static bool Matches(Affinity affinity, ServiceId id, ServiceSpec spec, SchedulingRequest request) =>
         affinity.Key switch
         {
             AffinityKey.Service =>
-                affinity.Names([spec.Name, id.Value]) || (affinity.IncludesSelf && id == request.Service),
-            AffinityKey.Stack => affinity.Names(LabelsOf(spec, affinity.Label))
+                affinity.MatchesAny([spec.Name, id.Value]) || (affinity.IncludesSelf && id == request.Service),
+            AffinityKey.Stack => affinity.MatchesAny(LabelsOf(spec, affinity.Label))
                 || (affinity.IncludesSelf && LabelsOf(spec, affinity.Label) is [var stack, ..]
                     && LabelsOf(request.Spec, affinity.Label).Contains(stack)),
-            AffinityKey.Label => affinity.Names(LabelsOf(spec, affinity.Label)),
-            AffinityKey.Task => affinity.Names([spec.Name]),
+            AffinityKey.Label => affinity.MatchesAny(LabelsOf(spec, affinity.Label)),
+            AffinityKey.Task => affinity.MatchesAny([spec.Name]),
             AffinityKey.Image => false,
         };
 
@@ -193,6 +193,6 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         var slot = state.NameOf(task);
         var container = task.Status.Container?.ContainerId ?? task.Id.Value;
         // A classic Swarm container corresponds to a service, so the service name matches all of its tasks.
-        return affinity.Names([state.SpecOf(task).Name, slot, $"{slot}.{task.Id.Value}", task.Id.Value, container]);
+        return affinity.MatchesAny([state.SpecOf(task).Name, slot, $"{slot}.{task.Id.Value}", task.Id.Value, container]);
     }
 }

@@ -5,8 +5,8 @@ namespace Orchestrator.Control.Scheduling.Affinities;
 /// <summary>
 /// One affinity of a group, with the nodes and topology domains that match it. Updated while the group is placed.
 /// </summary>
-/// <param name="matchesOwn">the group's own tasks match it</param>
-internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, CandidateTable table)
+/// <param name="matchesSelf">the group's own tasks match it</param>
+internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, CandidateTable table)
 {
     private readonly HashSet<int> _nodes = [];
     private readonly HashSet<string> _domains = new(StringComparer.Ordinal);
@@ -16,18 +16,18 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
     /// <summary>
     /// Nothing matches yet, but the group's own tasks will. The first task may use any domain, or none could start.
     /// </summary>
-    private bool IsOpen => matchesOwn && !affinity.IsNegative
+    private bool AllowsAnyDomain => matchesSelf && !affinity.IsNegative
         && (affinity.Topology is null ? _nodes.Count : _domains.Count) == 0;
 
     /// <summary>Only nodes with a match are eligible.</summary>
-    public bool IsBound => !affinity.IsNegative && !affinity.IsSoft && !IsOpen;
+    public bool RequiresMatch => !affinity.IsNegative && !affinity.IsSoft && !AllowsAnyDomain;
 
-    public bool IsMetWithoutMatch => affinity.IsNegative || IsOpen;
+    public bool IsMetWithoutMatch => affinity.IsNegative || AllowsAnyDomain;
 
-    public bool MatchesOwn => matchesOwn;
+    public bool MatchesSelf => matchesSelf;
 
     public bool IsMet(Candidate candidate) =>
-        IsOpen ? HasDomain(candidate) : Matches(candidate) != affinity.IsNegative;
+        AllowsAnyDomain ? HasDomain(candidate) : Matches(candidate) != affinity.IsNegative;
 
     /// <returns>whether the node's domain had no match before</returns>
     public bool Add(Candidate candidate)
@@ -35,15 +35,15 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
         var isNew = _nodes.Add(candidate.Index);
         if (affinity.Topology is not { } topology)
             return isNew;
-        return topology.ValueOf(candidate.Node) is { } place && _domains.Add(place);
+        return topology.ValueOf(candidate.Node) is { } domain && _domains.Add(domain);
     }
 
     /// <summary>The nodes of all matching domains or, while any domain is allowed, the nodes without one.</summary>
-    public IEnumerable<int> NodesApart(AffinityIndex index)
+    public IEnumerable<int> DistinctNodes(AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)
             return _nodes;
-        return IsOpen ? index.NodesWithout(topology) : _domains.SelectMany(place => index.NodesIn(topology, place));
+        return AllowsAnyDomain ? index.NodesWithout(topology) : _domains.SelectMany(domain => index.NodesIn(topology, domain));
     }
 
     /// <summary>The nodes in the same domain as this node.</summary>
@@ -51,7 +51,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
     {
         if (affinity.Topology is not { } topology)
             return [candidate.Index];
-        return topology.ValueOf(candidate.Node) is { } place ? index.NodesIn(topology, place) : [];
+        return topology.ValueOf(candidate.Node) is { } domain ? index.NodesIn(topology, domain) : [];
     }
 
     public void AddAll(IEnumerable<int> nodes)
@@ -67,6 +67,6 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
     {
         if (affinity.Topology is not { } topology)
             return _nodes.Contains(candidate.Index);
-        return topology.ValueOf(candidate.Node) is { } place && _domains.Contains(place);
+        return topology.ValueOf(candidate.Node) is { } domain && _domains.Contains(domain);
     }
 }

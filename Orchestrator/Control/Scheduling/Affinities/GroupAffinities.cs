@@ -25,20 +25,20 @@ internal sealed class GroupAffinities
     /// <summary>The number of soft affinities that a node without any match violates.</summary>
     public int DefaultUnmetSoftCount { get; private set; }
 
-    /// <summary>Only nodes in <see cref="NodesApart"/> are eligible.</summary>
-    public bool AreBound
+    /// <summary>Only nodes in <see cref="DistinctNodes"/> are eligible.</summary>
+    public bool RequireMatch
     {
         get
         {
             foreach (var term in _terms)
-                if (term.IsBound)
+                if (term.RequiresMatch)
                     return true;
             return false;
         }
     }
 
     /// <summary>The nodes that rank differently from a node without any match.</summary>
-    public IEnumerable<int> NodesApart() => _terms.Where(AffectsRank).SelectMany(term => term.NodesApart(_index!));
+    public IEnumerable<int> DistinctNodes() => _terms.Where(AffectsRank).SelectMany(term => term.DistinctNodes(_index!));
 
     public bool AreMet(Candidate candidate) => !_isImpossible && FirstUnmet(candidate) is null;
 
@@ -51,7 +51,7 @@ internal sealed class GroupAffinities
         return null;
     }
 
-    public int UnmetWishes(Candidate candidate)
+    public int UnmetSoftCount(Candidate candidate)
     {
         var unmet = 0;
         foreach (var term in _terms)
@@ -67,7 +67,7 @@ internal sealed class GroupAffinities
             return NoNodes;
         var changed = new List<int>();
         foreach (var term in _terms)
-            if (term.MatchesOwn && term.Add(candidate) && AffectsRank(term))
+            if (term.MatchesSelf && term.Add(candidate) && AffectsRank(term))
                 changed.AddRange(term.NodesInDomainOf(candidate, _index!));
         DefaultUnmetSoftCount = CountDefaultUnmet();
         return changed;

@@ -56,11 +56,11 @@ public static class PlacementLabels
             : $"node=={soft}/^({string.Join('|', names.Split('|').Select(Regex.Escape))})$/";
     }
 
-    internal static bool HasConstraints(ServiceSpec spec) =>
+    public static bool HasConstraints(ServiceSpec spec) =>
         HasLabel(spec, ClassicConstraints) || HasEntry(spec, ConstraintEntry) || HasLabel(spec, ClassicWhitelists)
         || HasEntry(spec, WhitelistEntry);
 
-    internal static bool HasAffinities(ServiceSpec spec) =>
+    public static bool HasAffinities(ServiceSpec spec) =>
         ServiceOptions.Affinities.IsSet(spec) || HasLabel(spec, ClassicAffinities) || HasEntry(spec, AffinityEntry);
 
     internal static ParsedAffinities Parsed(ServiceSpec spec) =>
@@ -90,8 +90,8 @@ public static class PlacementLabels
 }
 
 /// <summary>A spec's parsed affinities, cached for the lifetime of the spec.</summary>
-/// <param name="HasUnreadable">an affinity does not parse, so no node satisfies it</param>
-internal sealed record ParsedAffinities(ImmutableArray<Affinity> All, bool HasUnreadable)
+/// <param name="HasInvalid">an affinity does not parse, so no node satisfies it</param>
+internal sealed record ParsedAffinities(ImmutableArray<Affinity> All, bool HasInvalid)
 {
     public static ParsedAffinities None { get; } = new([], false);
 

@@ -28,7 +28,7 @@ public sealed class Explainer
     /// <param name="task">the task whose volumes count; by default the revision's first pending task</param>
     public Explanation Explain(ServiceRevision revision, ServiceTask? task = null)
     {
-        var group = StandingOf(revision, task);
+        var group = GroupFor(revision, task);
         var fitting = new List<Candidate>();
         var refusing = new Dictionary<NodeFilter, List<Candidate>>();
         foreach (var candidate in _table.All)
@@ -49,7 +49,7 @@ public sealed class Explainer
                 : null,
             Nodes = _table.Count,
             Fitting = ordered.Count,
-            Alike = CountTied(group, ordered),
+            Tied = CountTied(group, ordered),
             Best = [.. ordered.Take(Explanation.MaxFitting)
                 .Select(node => new FittingNode(node.Candidate.Node, node.ScoreIn(group)))],
             Refusals = [.. RefusalReason.ByCount(counts)
@@ -63,7 +63,7 @@ public sealed class Explainer
     /// <summary>Whether this node would accept the next task of this revision.</summary>
     public NodeVerdict VerdictOf(ServiceRevision revision, Node node, ServiceTask? task = null)
     {
-        var group = StandingOf(revision, task);
+        var group = GroupFor(revision, task);
         var candidate = _table.Find(node.Key)!;
         if (NodeFilters.All.FirstRefusal(group, candidate) is { } filter)
             return RefusalOf(group, filter, candidate);
@@ -81,16 +81,16 @@ public sealed class Explainer
         return without is null ? null : new Explainer(without, now, usage).VerdictOf(revision, node, task);
     }
 
-    private GroupNodes StandingOf(ServiceRevision revision, ServiceTask? task)
+    private GroupNodes GroupFor(ServiceRevision revision, ServiceTask? task)
     {
         _run.Retained.LendTo(revision.ServiceId, static _ => true);
-        var group = _run.StandingOf(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
+        var group = _run.GroupFor(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
         if (!revision.Spec.Template.HasMounts())
             return group;
         task ??= _state.TasksOf(revision.ServiceId).Values
             .Where(t => t.Revision == revision.Number && _state.IsUnplaced(t)).MinBy(t => t.Slot)
             ?? new ServiceTask { Id = default, ServiceId = revision.ServiceId, Revision = revision.Number, Slot = 1 };
-        if (!revision.Spec.Mode.IsPerNode || task.OnlyNode is not null)
+        if (!revision.Spec.Mode.IsPerNode || task.PinnedNode is not null)
             group.Data = _run.Volumes.Locate(task);
         return group;
     }
@@ -109,6 +109,6 @@ public sealed class Explainer
     private static RefusingNode RefusalOf(GroupNodes group, NodeFilter filter, Candidate candidate)
     {
         var detail = filter.Detail(group, candidate);
-        return new RefusingNode(candidate.Node, filter.Name, detail.What, detail.Remedy);
+        return new RefusingNode(candidate.Node, filter.Name, detail.Problem, detail.Remedy);
     }
 }

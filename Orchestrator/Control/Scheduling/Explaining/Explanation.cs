@@ -25,7 +25,7 @@ public sealed record Explanation
     /// <summary>
     /// The number of equally likely top nodes: 1, or with the random strategy all that tie on soft constraints.
     /// </summary>
-    public required int Alike { get; init; }
+    public required int Tied { get; init; }
 
     /// <summary>The eligible nodes, best first.</summary>
     public required ImmutableArray<FittingNode> Best { get; init; }
@@ -58,7 +58,7 @@ public sealed record NodeScore
     /// <summary>The service's recent failures on the node; 0 below the threshold.</summary>
     public required int Failures { get; init; }
 
-    public required int UnmetWishes { get; init; }
+    public required int UnmetSoftCount { get; init; }
 
     /// <summary>Tasks of the service in the node's branch, for each of <see cref="Explanation.SpreadOver"/>.</summary>
     public required ImmutableArray<int> TasksInBranches { get; init; }

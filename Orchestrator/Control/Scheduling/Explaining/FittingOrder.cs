@@ -8,17 +8,17 @@ internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, Imm
     public NodeScore ScoreIn(GroupNodes group) => new()
     {
         Failures = Rank.Failures,
-        UnmetWishes = Rank.Unmet,
+        UnmetSoftCount = Rank.Unmet,
         TasksInBranches = TasksInBranches,
         TasksOfService = Rank.TasksOfService,
-        ReservedPercent = group.Request.Demand is null ? Math.Abs(Rank.Rest.Share) / NodeRank.OnePercent : 0,
+        ReservedPercent = group.Request.Demand is null ? Math.Abs(Rank.PoolRank.Share) / NodeRank.OnePercent : 0,
         Load = group.Request.Demand is null ? null : LoadOf(Candidate.Load!, group.StayingOn(Candidate)),
-        Tasks = Math.Abs(Rank.Rest.Tasks),
+        Tasks = Math.Abs(Rank.PoolRank.Tasks),
     };
 
     private LoadScore LoadOf(NodeLoad load, int replicas) => new()
     {
-        Percent = (double)Rank.Rest.Share / NodeLoad.OnePercent,
+        Percent = (double)Rank.PoolRank.Share / NodeLoad.OnePercent,
         CpuPercent = 100.0 * load.Used.Cpu / load.Capacity.Cpu,
         MemoryPercent = 100.0 * load.Used.Memory / load.Capacity.Memory,
         NetworkPercent = 100.0 * load.Used.Network / load.Capacity.Network,

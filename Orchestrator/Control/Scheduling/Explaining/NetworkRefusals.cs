@@ -3,17 +3,17 @@ using Orchestrator.Control.Networks;
 namespace Orchestrator.Control.Scheduling.Explaining;
 
 /// <summary>Explains network and port rejections. Call each method only after its filter has failed.</summary>
-internal static class NetworkRefusals
+public static class NetworkRefusals
 {
-    public static RefusalDetail LostNetwork(GroupNodes group) => new(
+    internal static RefusalDetail LostNetwork(GroupNodes group) => new(
         $"required network {group.Request.LostNetwork} was removed", "attach the service to another network");
 
-    public static RefusalDetail Encryption(GroupNodes group) => new(
+    internal static RefusalDetail Encryption(GroupNodes group) => new(
         $"network {group.Request.EncryptedNetwork!.Spec.Name} is encrypted, and "
-            + NoEncryption.Describe(group.Networks.Open),
+            + NoEncryption.Describe(group.Networks.UnencryptedNodes),
         NoEncryption.Remedy);
 
-    public static RefusalDetail Addresses(GroupNodes group)
+    internal static RefusalDetail Addresses(GroupNodes group)
     {
         var full = group.Networks.FirstFull(group.Request.Networks)!;
         return new(
@@ -22,7 +22,7 @@ internal static class NetworkRefusals
             $"stop unneeded tasks on the network, or {group.Networks.RemedyFor(full)}");
     }
 
-    public static RefusalDetail PublishedPort(GroupNodes group)
+    internal static RefusalDetail PublishedPort(GroupNodes group)
     {
         var port = group.Request.Ports.First(port =>
             group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service);

@@ -6,9 +6,9 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// <summary>A node's reservations, and whether it would accept the pending tasks.</summary>
 /// <param name="Capacity">the allocatable resources</param>
 /// <param name="Waiting">longest pending first, at most <see cref="MaxWaitingShown"/></param>
-/// <param name="LeftOut">the number of entries omitted because of that limit</param>
+/// <param name="Omitted">the number of entries omitted because of that limit</param>
 public sealed record NodeExplanation(
-    Node Node, NodeUsage Usage, NodeResources Capacity, ImmutableArray<WaitingVerdict> Waiting, int LeftOut)
+    Node Node, NodeUsage Usage, NodeResources Capacity, ImmutableArray<WaitingVerdict> Waiting, int Omitted)
 {
     public const int MaxWaitingShown = 1000;
 

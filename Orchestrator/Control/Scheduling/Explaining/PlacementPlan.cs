@@ -15,7 +15,7 @@ public sealed record PlacementPlan(
     public const int MaxPlanTasks = 10_000;
 
     /// <summary>The immediate preemptions, each for one task that fits nowhere.</summary>
-    public ImmutableArray<PushedOut> PushedOut { get; init; } = [];
+    public ImmutableArray<PreemptedTasks> PushedOut { get; init; } = [];
 
     /// <param name="state">holds the service and its revision, and none of its tasks</param>
     public static PlacementPlan Of(
@@ -33,7 +33,7 @@ public sealed record PlacementPlan(
             new Explainer(explained, now, usage).Explain(explained.Revision(service.Id, service.TemplateRevision)!))
         {
             PushedOut = [.. decision.Preempted.Where(preemption => preemption.For.ServiceId == service.Id)
-                .Select(preemption => new PushedOut(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]))],
+                .Select(preemption => new PreemptedTasks(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]))],
         };
     }
 
@@ -42,9 +42,9 @@ public sealed record PlacementPlan(
         var mode = service.Spec.Mode;
         if (mode.IsPerNode)
             return state.Nodes.Values
-                .Where(node => node.TakesTasks && PlacementFit.ReasonAgainst(node, service.Spec) is null)
-                .Select((node, at) => TaskOf(service, at + 1, now) with { Slot = 0, OnlyNode = node.Id });
-        return Enumerable.Range(1, (int)Math.Min(MaxPlanTasks, mode.AtOnce)).Select(slot => TaskOf(service, slot, now));
+                .Where(node => node.IsSchedulable && PlacementFit.RejectionOf(node, service.Spec) is null)
+                .Select((node, at) => TaskOf(service, at + 1, now) with { Slot = 0, PinnedNode = node.Id });
+        return Enumerable.Range(1, (int)Math.Min(MaxPlanTasks, mode.Concurrency)).Select(slot => TaskOf(service, slot, now));
     }
 
     private static ServiceTask TaskOf(Service service, int slot, DateTimeOffset now) => new()
@@ -73,4 +73,4 @@ public sealed record PlacementPlan(
 
 /// <summary>The lower-priority tasks that one task would preempt.</summary>
 /// <param name="Tasks">by name, <c>web.1</c></param>
-public sealed record PushedOut(Node Node, ImmutableArray<string> Tasks);
+public sealed record PreemptedTasks(Node Node, ImmutableArray<string> Tasks);

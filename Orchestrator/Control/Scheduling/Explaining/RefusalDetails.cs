@@ -5,19 +5,19 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling.Explaining;
 
 /// <summary>Why a filter rejects a node.</summary>
-/// <param name="What">the requirement and the node's actual value</param>
+/// <param name="Problem">the requirement and the node's actual value</param>
 /// <param name="Remedy">how to make the node eligible, as a command if possible</param>
-internal readonly record struct RefusalDetail(string What, string Remedy)
+public readonly record struct RefusalDetail(string Problem, string Remedy)
 {
-    public override string ToString() => $"{What}: {Remedy}";
+    public override string ToString() => $"{Problem}: {Remedy}";
 }
 
 /// <summary>One method per filter, called only for nodes that the filter rejects.</summary>
-internal static class RefusalDetails
+public static class RefusalDetails
 {
     private const string NodeLabels = "node.labels.";
 
-    public static RefusalDetail NotReady(Candidate candidate)
+    internal static RefusalDetail NotReady(Candidate candidate)
     {
         var (node, status) = (candidate.Node, candidate.Node.Status);
         if (status.State != NodeState.Ready)
@@ -34,61 +34,61 @@ internal static class RefusalDetails
             "repair the runtime on the node; see swarmnet doctor");
     }
 
-    public static RefusalDetail DiskFull(Candidate candidate) => new(
+    internal static RefusalDetail DiskFull(Candidate candidate) => new(
         $"the node's disk is full: {candidate.Node.Description.EngineLabels[LabelNames.DiskFull]}",
         $"free disk space on the node, for example with swarmnet image prune --node {NameOf(candidate.Node)}");
 
-    public static RefusalDetail PushedImages(Candidate candidate) => candidate.Node.Description.RunsImages
+    internal static RefusalDetail PushedImages(Candidate candidate) => candidate.Node.Description.RunsImages
         ? Version(candidate, "pushed images")
         : new("the node runs tasks as processes, not from images", "use a node with a Docker engine");
 
-    public static RefusalDetail Resources(GroupNodes group, Candidate candidate) =>
+    internal static RefusalDetail Resources(GroupNodes group, Candidate candidate) =>
         ResourceShortage.Of(group.Request, candidate);
 
-    public static RefusalDetail Constraints(GroupNodes group, Candidate candidate)
+    internal static RefusalDetail Constraints(GroupNodes group, Candidate candidate)
     {
         var node = candidate.Node;
-        if (group.Request.Constraints.FirstOrDefault(each => each?.Holds(node) != true) is not { } unmet)
+        if (group.Request.Constraints.FirstOrDefault(each => each?.Matches(node) != true) is not { } unmet)
             return new("a constraint is not a valid expression", "correct the constraint");
         var actual = unmet.ValueOn(node) is { } value ? $"the node has {value}" : "the node has no value";
         return new($"requires {unmet.Text}, {actual}", RemedyOf(unmet, node));
     }
 
-    public static RefusalDetail PullPolicy(Candidate candidate) => new(
+    internal static RefusalDetail PullPolicy(Candidate candidate) => new(
         $"the node's swarmnet version{VersionOf(candidate)} does not support the label {ServiceOptions.Pull.Label}",
         $"upgrade swarmnet on the node, or remove the label: --label-rm {ServiceOptions.Pull.Label}");
 
-    public static RefusalDetail Files(Candidate candidate) => new(
+    internal static RefusalDetail Files(Candidate candidate) => new(
         $"the service uses secrets or configs, but swarmnet{VersionOf(candidate)} on the node cannot provide them",
         "upgrade swarmnet on the node; the host also needs an in-memory file system (tmpfs) at /run or /dev/shm");
 
-    public static RefusalDetail Conditions(Candidate candidate) => new(
+    internal static RefusalDetail Conditions(Candidate candidate) => new(
         $"the node's swarmnet version{VersionOf(candidate)} does not support conditions in the service's templates",
         "upgrade swarmnet on the node, or write the template without {{if}}");
 
-    public static RefusalDetail Version(Candidate candidate, string feature) => new(
+    internal static RefusalDetail Version(Candidate candidate, string feature) => new(
         $"the node's swarmnet version{VersionOf(candidate)} does not support {feature}",
         "upgrade swarmnet on the node");
 
     private static string VersionOf(Candidate candidate) =>
         candidate.Node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
 
-    public static RefusalDetail Dependencies(GroupNodes group, Candidate candidate)
+    internal static RefusalDetail Dependencies(GroupNodes group, Candidate candidate)
     {
         var missing = group.UnmetDependency(candidate);
         var name = missing.Dependency.Service;
-        var needs = $"requires the {missing.Dependency.What} of {name}";
+        var needs = $"requires the {missing.Dependency.Description} of {name}";
         if (missing.Service is null)
             return new($"{needs}, but no such service exists", "create the service, or specify another one");
         var explain = $"swarmnet explain service {name}{Namespaces.Flag(group.Request.Spec.Namespace)}";
         return missing.On(candidate).Count == 0
             ? new($"{needs}, which has no task on the node", $"run {name} on the node too: {explain}")
-            : new($"{needs}, whose tasks on the node are each already shared with {missing.MostSharers} of this "
+            : new($"{needs}, whose tasks on the node are each already shared with {missing.MaxSharers} of this "
                     + $"service's tasks; more tasks of {name} are pending",
                 $"see why those tasks are pending: {explain}");
     }
 
-    public static RefusalDetail Affinities(GroupNodes group, Candidate candidate)
+    internal static RefusalDetail Affinities(GroupNodes group, Candidate candidate)
     {
         if (group.UnmetAffinity(candidate) is not { } unmet)
             return new("an affinity is not a valid expression", "correct the affinity");
@@ -102,7 +102,7 @@ internal static class RefusalDetails
                 "place a matching task or image there, or remove the affinity");
     }
 
-    public static RefusalDetail Platform(GroupNodes group, Candidate candidate)
+    internal static RefusalDetail Platform(GroupNodes group, Candidate candidate)
     {
         var actual = candidate.Node.Description.Platform;
         var needs = string.Join(" or ", group.Request.Platforms.Select(wanted => $"{wanted.Os}/{wanted.Architecture}"));
@@ -110,14 +110,14 @@ internal static class RefusalDetails
             "use an image for the node's platform, or another node");
     }
 
-    public static RefusalDetail Plugins(GroupNodes group, Candidate candidate)
+    internal static RefusalDetail Plugins(GroupNodes group, Candidate candidate)
     {
         var actual = candidate.Node.Description.Plugins;
-        var missing = group.Request.Plugins.First(wanted => !NeededPlugins.IsThere(wanted, actual));
+        var missing = group.Request.Plugins.First(wanted => !NeededPlugins.IsInstalled(wanted, actual));
         return new($"requires plugin {missing}, which the node lacks", "install the plugin on the node");
     }
 
-    public static RefusalDetail Ports(GroupNodes group, Candidate candidate)
+    internal static RefusalDetail Ports(GroupNodes group, Candidate candidate)
     {
         var stopAdvice = $"stop the conflicting task: swarmnet node ps {NameOf(candidate.Node)}";
         foreach (var port in group.Request.Ports)
@@ -133,11 +133,11 @@ internal static class RefusalDetails
             $"publish a larger range, or {stopAdvice}");
     }
 
-    public static RefusalDetail Replicas(GroupNodes group, Candidate candidate) => new(
+    internal static RefusalDetail Replicas(GroupNodes group, Candidate candidate) => new(
         $"the replica limit per node is {group.Request.MaxReplicasPerNode}, the node has {group.TasksOn(candidate)}",
         "raise --replicas-max-per-node, or use another node");
 
-    public static RefusalDetail Slots(Candidate candidate) => new(
+    internal static RefusalDetail Slots(Candidate candidate) => new(
         $"the node's task limit is {candidate.Slots}, the node has {candidate.Usage.Tasks}",
         $"swarmnet node update --label-add {LabelNames.Slots}={candidate.Usage.Tasks + 1} "
             + NameOf(candidate.Node));
@@ -158,7 +158,7 @@ internal static class RefusalDetails
         return needs switch
         {
             { Operator: ExpressionOperator.AnyOf, Values: [{ Text: var value }, ..] }
-                when isLabel && ValuePattern.IsPlain(value) =>
+                when isLabel && ValuePattern.IsLiteral(value) =>
                 $"swarmnet node update --label-add {label}={value} {NameOf(node)}",
             { Operator: ExpressionOperator.NoneOf or ExpressionOperator.Absent } when isLabel =>
                 $"swarmnet node update --label-rm {label} {NameOf(node)}",

@@ -44,7 +44,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
         var filter = NodeFilters.All.FirstRefusal(group, node)!;
         var retry = filter.Wakes == WakeEvents.None ? "" : $"; retried when {DescribeWakes(filter.Wakes)}";
         return new(
-            $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).What}){retry}",
+            $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).Problem}){retry}",
             filter.Wakes);
     }
 

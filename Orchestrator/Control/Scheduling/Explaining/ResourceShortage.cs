@@ -8,16 +8,16 @@ internal static class ResourceShortage
     public static RefusalDetail Of(SchedulingRequest request, Candidate candidate)
     {
         Dimension[] lacking = [.. Dimensions(request, candidate)
-            .Where(item => !NodeFilters.Fits(item.Asked, item.Used, item.Capacity))];
+            .Where(item => !NodeFilters.Fits(item.Requested, item.Used, item.Capacity))];
         return new(string.Join("; ", lacking.Select(Describe)), Remedy(lacking));
     }
 
     private static string Remedy(Dimension[] lacking)
     {
-        Dimension[] beyond = [.. lacking.Where(item => item.Asked > item.Capacity)];
+        Dimension[] beyond = [.. lacking.Where(item => item.Requested > item.Capacity)];
         if (beyond.Length > 0)
             return $"reserve no more than the node's capacity: {Joined(beyond, item => item.Capacity)}";
-        var advice = $"free up {Joined(lacking, item => item.Asked - item.Free)} on the node";
+        var advice = $"free up {Joined(lacking, item => item.Requested - item.Free)} on the node";
         return lacking.Any(item => item.Free == 0)
             ? advice
             : $"{advice}, or reserve at most {Joined(lacking, item => item.Free)}";
@@ -37,17 +37,17 @@ internal static class ResourceShortage
     }
 
     private static string Describe(Dimension lacking) =>
-        $"requires {lacking.Name} {lacking.Text(lacking.Asked)}, free {lacking.Text(lacking.Free)} of "
-        + lacking.Text(lacking.Capacity);
+        $"requires {lacking.Name} {lacking.Format(lacking.Requested)}, free {lacking.Format(lacking.Free)} of "
+        + lacking.Format(lacking.Capacity);
 
     private static string Joined(Dimension[] dimensions, Func<Dimension, long> amount) =>
-        string.Join(", ", dimensions.Select(item => $"{item.Name} {item.Text(amount(item))}"));
+        string.Join(", ", dimensions.Select(item => $"{item.Name} {item.Format(amount(item))}"));
 
     private static string Count(long amount) => amount.ToString(CultureInfo.InvariantCulture);
 
-    /// <param name="Text">formats an amount</param>
+    /// <param name="Format">formats an amount</param>
     private readonly record struct Dimension(
-        string Name, Func<long, string> Text, long Asked, long Used, long Capacity)
+        string Name, Func<long, string> Format, long Requested, long Used, long Capacity)
     {
         /// <summary>0 if the reservations exceed the node's current capacity.</summary>
         public long Free => Math.Max(0, Capacity - Used);

@@ -51,10 +51,10 @@ internal sealed class NodeLoad
     public long ScoreWith(LoadVector added) => ScoreOf(Used + added);
 
     /// <summary>Uses the lower of prediction and latest sample, so that a spike or an estimate moves no task.</summary>
-    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.Below - Reading.Guessed);
+    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.Below - Reading.Estimated);
 
     /// <inheritdoc cref="LowScoreWith"/>
-    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.Below - Reading.Guessed);
+    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.Below - Reading.Estimated);
 
     /// <summary>Uses the higher of the prediction and the latest sample.</summary>
     public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Reading.Above);

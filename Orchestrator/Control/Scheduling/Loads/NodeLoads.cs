@@ -125,7 +125,7 @@ internal sealed class NodeLoads(CandidateTable table)
             var isNew = node.Load is null || hasNewWeights;
             var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
             var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Reading.Sample;
-            changed[node.Index] = load.Reading.Follow(sample, tasks);
+            changed[node.Index] = load.Reading.Update(sample, tasks);
             hasNewNodes |= isNew;
         }
         return changed;

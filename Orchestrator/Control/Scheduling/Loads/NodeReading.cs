@@ -43,12 +43,12 @@ internal sealed class NodeReading
     public LoadVector Above { get; private set; }
 
     /// <summary>The part of the last prediction that is assumed for services without samples.</summary>
-    public LoadVector Guessed { get; private set; }
+    public LoadVector Estimated { get; private set; }
 
     public static bool HasRunSince(ServiceTask task, DateTimeOffset time) => StartOf(task) <= time.UtcTicks;
 
     /// <returns>whether anything has changed</returns>
-    public bool Follow(NodeSample? sample, SortedMap<ServiceTask> tasks)
+    public bool Update(NodeSample? sample, SortedMap<ServiceTask> tasks)
     {
         var isNewSample = !ReferenceEquals(sample, _lastInput);
         if (!isNewSample && ReferenceEquals(tasks, _tasks))
@@ -77,7 +77,7 @@ internal sealed class NodeReading
     /// <param name="demands">the estimates of the present snapshot; a task's estimate is kept until they change</param>
     public LoadVector Predict(TaskDemands demands, StateSnapshot state)
     {
-        var (used, guessed) = (_measured, default(LoadVector));
+        var (used, estimated) = (_measured, default(LoadVector));
         foreach (ref var entry in CollectionsMarshal.AsSpan(_newTasks))
         {
             if (entry.Demands != demands)
@@ -89,9 +89,9 @@ internal sealed class NodeReading
             var missing = entry.Expected - entry.Sampled;
             used += missing;
             if (!entry.IsMeasured)
-                guessed += missing;
+                estimated += missing;
         }
-        Guessed = Sample is null ? default : guessed;
+        Estimated = Sample is null ? default : estimated;
         return used;
     }
 

@@ -34,17 +34,17 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
             return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
                 + $"reset --node {rejoined} {volume.Arguments}", WakeEvents.All);
         if (candidate is null)
-            return new($"{volume}, which was removed from the cluster: {volume.WithoutNode}", WakeEvents.All);
+            return new($"{volume}, which was removed from the cluster: {volume.RelocationAdvice}", WakeEvents.All);
         var filter = NodeFilters.All.FirstRefusal(group, candidate)!;
         var detail = filter.Detail(group, candidate);
         var why = candidate.Node switch
         {
             { IsDown: true } => "is down: bring the node back",
             { IsReady: true, Spec.Availability: Availability.Drain } => $"is drained: {detail.Remedy}",
-            _ when filter.Name == "constraints" => $"is excluded ({detail.What}): change the constraint or the labels",
-            _ => $"cannot take the task ({detail.What}): {detail.Remedy}",
+            _ when filter.Name == "constraints" => $"is excluded ({detail.Problem}): change the constraint or the labels",
+            _ => $"cannot take the task ({detail.Problem}): {detail.Remedy}",
         };
-        return new($"{volume}, which {why}; or {volume.WithoutNode}", volume.Nodes.Length > 1
+        return new($"{volume}, which {why}; or {volume.RelocationAdvice}", volume.Nodes.Length > 1
             ? WakeEvents.All
             : filter.Wakes | WakeEvents.Volumes | WakeEvents.NodeLabels);
     }
@@ -81,7 +81,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     /// <summary>Null for a volume.</summary>
     public PathLocation? Path { get; init; }
 
-    public string WithoutNode => Path?.Advice() ?? (IsLost && Nodes is [var lost, ..]
+    public string RelocationAdvice => Path?.Advice() ?? (IsLost && Nodes is [var lost, ..]
         ? VolumeAdvice.NodeLost(lost.Hostname, Arguments)
         : VolumeAdvice.Movable(Arguments));
 
@@ -91,7 +91,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public RefusalDetail Detail => new(Hold ?? ToString(), Hold is not null ? "the task starts afterwards"
         : IsAmbiguous ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Arguments}"
-        : $"keep the data by making that node available; or {WithoutNode}");
+        : $"keep the data by making that node available; or {RelocationAdvice}");
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
 
@@ -101,7 +101,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
             && Nodes.Any(old => old.Hostname == node.Description.Hostname))?.Id;
 
     public override string ToString() => Path?.ToString()
-        ?? $"volume {EngineNames.Plain(Name)} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
+        ?? $"volume {EngineNames.DisplayName(Name)} is on {(Nodes.Length == 1 ? "node" : "nodes")} "
         + string.Join(", ", Nodes.Select(node => node.Hostname).Order(StringComparer.Ordinal).Take(MaxNamed))
         + (Nodes.Length > MaxNamed ? $" and {Nodes.Length - MaxNamed} more" : "");
 }

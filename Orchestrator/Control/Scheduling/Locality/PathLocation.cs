@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>Describes a service's home (the node that has its bind mount paths), and how to change it.</summary>
 /// <param name="home">that node and its paths; there is at least one path</param>
-internal sealed class PathLocation(StateSnapshot state, ServiceSpec spec, PathHome home)
+public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, PathHome home)
 {
     public string Hostname => state.Node(home.NodeId)?.Description.Hostname ?? home.Hostname;
 
@@ -15,7 +15,7 @@ internal sealed class PathLocation(StateSnapshot state, ServiceSpec spec, PathHo
     public string Advice(NodeId? target = null)
     {
         var node = target is { } id ? state.Node(id) : state.Nodes.Values
-            .Where(peer => peer.Id != home.NodeId && peer.TakesTasks && PlacementFit.Allows(peer, spec))
+            .Where(peer => peer.Id != home.NodeId && peer.IsSchedulable && PlacementFit.Allows(peer, spec))
             .MinBy(peer => peer.Description.Hostname != Hostname);
         var name = node?.Description.Hostname;
         // A host that has joined again shares its name with its old node.

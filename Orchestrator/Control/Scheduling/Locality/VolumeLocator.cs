@@ -62,7 +62,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         var spec = state.SpecOf(task);
         if (HoldOf(task) is { } held)
             return held;
-        if (task.OnlyNode is not null || !AppliesTo(task.ServiceId, spec))
+        if (task.PinnedNode is not null || !AppliesTo(task.ServiceId, spec))
             return DataLocation.Anywhere;
         var policy = VolumeFailover.Of(state, task.ServiceId);
         var last = LastRunOf(task);
@@ -114,7 +114,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     {
         if (state.Node(id) is not { } node || !PlacementFit.Allows(node, spec))
             return true;
-        return VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.Keeps(state, node, task));
+        return VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.KeepsTask(state, node, task));
     }
 
     /// <summary>A location that allows no node; null unless the task waits for a hold or for a node's report.</summary>
@@ -124,18 +124,18 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         foreach (var mount in mounts)
             foreach (var copy in _draft.CopiesOf(mount.Name))
                 if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(copy))
-                    return new([new(copy.Name, []) { Hold = VolumeHolds.TextOf(copy) }], []);
-        if (DumpLoads.AwaitedBy(state, _draft, task, mounts) is { } loading)
-            return new([new(loading.Name, []) { Hold = VolumeHolds.TextOf(loading) }], []);
+                    return new([new(copy.Name, []) { Hold = VolumeHolds.ReasonOf(copy) }], []);
+        if (DumpLoads.LoadAwaitedBy(state, _draft, task, mounts) is { } loading)
+            return new([new(loading.Name, []) { Hold = VolumeHolds.ReasonOf(loading) }], []);
         foreach (var mount in mounts)
             if (VolumeMounts.IsLocal(mount.Mount) && _reports.ReasonToWait(mount.Name, FailsOver()) is { } reason)
                 return new([new(mount.Name, []) { Hold = reason }], []);
         return null;
 
         bool FailsOver() =>
-            task.OnlyNode is not null || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
+            task.PinnedNode is not null || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
 
-        bool MayUse(Volume copy) => task.OnlyNode is { } only ? only == copy.NodeId
+        bool MayUse(Volume copy) => task.PinnedNode is { } only ? only == copy.NodeId
             : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id
                 || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
     }
@@ -282,7 +282,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         !state.Volumes.IsEmpty && WithStatefulSharers.Contains(service);
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
-    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= GroupNodes.ManyFailures
+    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= GroupNodes.FailureThreshold
         && state.Task(task.Restart.Replaces) is { Status.State: TaskState.Rejected } previous
         && previous.NodeId == node && previous.Revision == task.Revision;
 }

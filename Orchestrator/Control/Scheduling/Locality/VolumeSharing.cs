@@ -15,7 +15,7 @@ internal sealed class VolumeSharing(StateSnapshot state)
 
     /// <summary>A service with one replica mounts the volume, so there must be only one copy.</summary>
     public bool HasSingleUser(string name) =>
-        _users[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MostAtOnce(service.Spec) == 1);
+        _users[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
     public bool HasGlobalUser(string name) => _users[name].Any(service => service.Spec.Mode.IsPerNode);
 

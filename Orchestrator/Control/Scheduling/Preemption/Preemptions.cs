@@ -25,7 +25,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     private AvailabilityGate Gate => field ??= new(state, now);
 
-    public IReadOnlyList<Preempted> Made => _preempted;
+    public IReadOnlyList<Preempted> Planned => _preempted;
 
     public NodeOccupants Occupants => _occupants;
 
@@ -35,11 +35,11 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     /// <summary>Finds capacity for a group's unplaceable tasks, and reserves it against later groups.</summary>
     /// <param name="refused">why the first task does not fit</param>
     /// <returns>the pending reason for each task</returns>
-    public IEnumerable<string> MakeRoom(Preemptor preemptor, ServiceTask[] tasks, string refused)
+    public IEnumerable<string> Preempt(Preemptor preemptor, ServiceTask[] tasks, string refused)
     {
         List<EvictionPlan> plans = _claims >= MaxClaims ? [] :
         [
-            .. (preemptor.Only is { } only ? [only] : table.All.ToArray())
+            .. (preemptor.OnlyNode is { } only ? [only] : table.All.ToArray())
                 .Where(candidate => NodeFilters.Fixed.PassAll(preemptor.Group, candidate))
                 .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>(),
         ];
@@ -50,19 +50,19 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
                 yield return refused;
                 continue;
             }
-            Take(preemptor, best, task,
+            Apply(preemptor, best, task,
                 $"preempted by {preemptor.Group.Request.Spec.Name}.{task.Slot} (priority {preemptor.Priority.Level})");
             _claims++;
             plans.RemoveAll(plan => plan == best || !preemptor.Group.MeetsAffinities(plan.Candidate)
                 || !preemptor.Group.MeetsDependencies(plan.Candidate));
             if (PlanFor(preemptor, best.Candidate) is { } next)
                 plans.Add(next);
-            yield return Waiting(best);
+            yield return WaitingReason(best);
         }
     }
 
     /// <summary>Protects these services' tasks on the node: a task of at least equal priority needs them.</summary>
-    public void Keep(Candidate candidate, IEnumerable<ServiceId> services)
+    public void Protect(Candidate candidate, IEnumerable<ServiceId> services)
     {
         foreach (var service in services)
             _protected.Add((candidate, service));
@@ -87,7 +87,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
-        _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.For == task.Id);
+        _occupants.Of(candidate.Node).Any(occupant => occupant.Task.Eviction?.Preemptor == task.Id);
 
     /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
     public EvictionPlan? WithoutVictims(GroupNodes group, Candidate candidate)
@@ -101,9 +101,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     /// another queue frees for its own restarts and updates.
     /// </summary>
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
-        UsageWithout(candidate, leaving => !preemptor.HasQueue
+        UsageWithout(candidate, leaving => !preemptor.AreQueuesEnabled
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
-            || leaving.Holder.Eviction?.For is not null);
+            || leaving.Task.Eviction?.Preemptor is not null);
 
     private NodeUsage UsageWithout(Candidate candidate, Func<Occupant, bool> counts) => _occupants.Of(candidate.Node)
         .Where(occupant => occupant.LeavesSoon(state, now) && counts(occupant))
@@ -135,32 +135,32 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (occupant.IsLeaving || occupant.Level >= preemptor.Priority.Level
             || occupant.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
-        return !preemptor.Needed.Contains(occupant.Holder.ServiceId)
-            && Gate.ReasonToWait([occupant.Holder], StopCause.Preemption) is null
-            && !_protected.Contains((candidate, occupant.Holder.ServiceId));
+        return !preemptor.Needed.Contains(occupant.Task.ServiceId)
+            && Gate.ReasonToWait([occupant.Task], StopCause.Preemption) is null
+            && !_protected.Contains((candidate, occupant.Task.ServiceId));
     }
 
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
-        Gate.ExceedsBudget([.. victims.Select(victim => victim.Holder)], StopCause.Preemption);
+        Gate.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
 
     /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
     public static bool FitsWith(NodeUsage usage, GroupNodes group, Candidate candidate)
     {
         var actual = candidate.Usage;
         candidate.Usage = usage;
-        var fits = NodeFilters.Room.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate);
+        var fits = NodeFilters.Capacity.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate);
         candidate.Usage = actual;
         return fits;
     }
 
     /// <summary>Marks the plan's victims, and keeps the capacity for the task during this decision.</summary>
     /// <param name="reason">the eviction reason that is stored on the victims</param>
-    public void Take(Preemptor preemptor, EvictionPlan plan, ServiceTask task, string reason)
+    public void Apply(Preemptor preemptor, EvictionPlan plan, ServiceTask task, string reason)
     {
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
         {
-            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Holder)];
+            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Task)];
             if (StopPermit.Request(Gate, victims, StopCause.Preemption, out _) is not { } permit)
                 return;
             _preempted.Add(
@@ -168,8 +168,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             _occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
         }
         // Keeps lower-priority tasks from taking the capacity before this task is placed.
-        Claim(preemptor, plan.Candidate, plan.Left);
-        Keep(plan.Candidate, preemptor.Needed);
+        Claim(preemptor, plan.Candidate, plan.Remaining);
+        Protect(plan.Candidate, preemptor.Needed);
         foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.LeavesSoon(state, now)))
         {
             var deadline = now - leaving.Overdue(state, now);
@@ -183,7 +183,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     {
         preemptor.Group.Claim(candidate, left);
         table.Journal.Add(candidate.Index);
-        if (preemptor.HasQueue && !_claimed.TryAdd(preemptor.Group.Request.Service, [candidate]))
+        if (preemptor.AreQueuesEnabled && !_claimed.TryAdd(preemptor.Group.Request.Service, [candidate]))
             _claimed[preemptor.Group.Request.Service].Add(candidate);
     }
 
@@ -194,7 +194,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             nodes.ForEach(group.AddClaim);
     }
 
-    private static string Waiting(EvictionPlan plan)
+    private static string WaitingReason(EvictionPlan plan)
     {
         var name = plan.Candidate.Node.Description.Hostname;
         return plan.Victims.Length switch
@@ -208,14 +208,14 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
 /// <summary>A plan to free capacity on one node. The best plan sorts first.</summary>
 /// <param name="Victims">empty if waiting for the stopping tasks is enough</param>
-/// <param name="Left">the node's usage after the victims and the stopping tasks are gone</param>
-internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant> Victims, NodeUsage Left)
+/// <param name="Remaining">the node's usage after the victims and the stopping tasks are gone</param>
+internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant> Victims, NodeUsage Remaining)
     : IComparable<EvictionPlan>
 {
     private int HighestLevel => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.Level);
 
     private DateTimeOffset Oldest =>
-        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Holder.Meta.CreatedAt);
+        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Task.Meta.CreatedAt);
 
     public int CompareTo(EvictionPlan? other)
     {
@@ -227,6 +227,6 @@ internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant
             return HighestLevel.CompareTo(other.HighestLevel);
         return Oldest != other.Oldest
             ? other.Oldest.CompareTo(Oldest)
-            : Candidate.Tie.CompareTo(other.Candidate.Tie);
+            : Candidate.TieBreaker.CompareTo(other.Candidate.TieBreaker);
     }
 }

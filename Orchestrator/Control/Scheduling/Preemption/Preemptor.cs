@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 internal sealed record Preemptor(GroupNodes Group, Priority Priority, IReadOnlySet<ServiceId> Needed)
 {
     /// <summary>The only node that the tasks may run on; null for any.</summary>
-    public Candidate? Only { get; init; }
+    public Candidate? OnlyNode { get; init; }
 
-    public bool HasQueue { get; init; }
+    public bool AreQueuesEnabled { get; init; }
 }

@@ -39,7 +39,7 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
     {
         var (onSource, onTarget) = (group.StayingOn(source), group.StayingOn(target));
         return onSource > onTarget && HasUsableLoad(source) && HasUsableLoad(target)
-            && group.RankOf(source).Rest.Share - group.RankOf(target).Rest.Share >= Margin
+            && group.RankOf(source).PoolRank.Share - group.RankOf(target).PoolRank.Share >= Margin
             && target.Load!.HighScoreWith(Added) < Math.Max(Hot, source.Load!.LowScoreWith(Freed))
             ? $"{onSource + 1} of its tasks on {Name(source)}, {onTarget} on {Name(target)}"
             : null;

@@ -6,28 +6,28 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>Why a service cannot be rebalanced, temporarily or permanently.</summary>
-internal static class MoveObstacle
+public static class MoveObstacle
 {
     /// <returns>null if its tasks may be moved</returns>
-    public static LeftAlone? Of(StateSnapshot state, Service service, bool withLocalData)
+    public static Skipped? Of(StateSnapshot state, Service service, bool withLocalData)
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated)
-            return new(service, "not a replicated service", Passes: false);
+            return new(service, "not a replicated service", IsTemporary: false);
         var strategy = SchedulingRequest.StrategyOf(service.Spec, state);
         if (strategy is not (SchedulingStrategy.Spread or SchedulingStrategy.Usage))
             return new(service,
                 $"its strategy is {strategy.ToString().ToLowerInvariant()}; only spread and usage can be rebalanced",
-                Passes: false);
+                IsTemporary: false);
         if (!Dependencies.Of(service.Spec).IsEmpty)
-            return new(service, "its tasks follow the tasks whose network or volumes they share", Passes: false);
+            return new(service, "its tasks follow the tasks whose network or volumes they share", IsTemporary: false);
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
-                Passes: false);
+                IsTemporary: false);
         if (!withLocalData && KeepsLocalData(state, service) is { } subject)
             return new(service, $"{subject} keep local data that would not move with them: name the service "
-                + "explicitly to move them anyway", Passes: false);
-        return BusyReason(state, service) is { } reason ? new(service, reason, Passes: true) : null;
+                + "explicitly to move them anyway", IsTemporary: false);
+        return BusyReason(state, service) is { } reason ? new(service, reason, IsTemporary: true) : null;
     }
 
     /// <returns>a description of the tasks with local data; null if there are none</returns>

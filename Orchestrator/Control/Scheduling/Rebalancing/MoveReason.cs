@@ -26,7 +26,7 @@ internal static class MoveReason
         var (from, to) = (group.RankOf(source), group.RankOf(target));
         if (to.Failures > 0 || to.Unmet > from.Unmet)
             return null;
-        var softGain = group.Request.UnmetWishes(source.Node) - group.Request.UnmetWishes(target.Node);
+        var softGain = group.Request.UnmetSoftCount(source.Node) - group.Request.UnmetSoftCount(target.Node);
         if (softGain != 0)
             return softGain > 0 ? "the target node meets more of the service's soft constraints" : null;
         var (atSource, atTarget) = (branches.Of(source), branches.Of(target));

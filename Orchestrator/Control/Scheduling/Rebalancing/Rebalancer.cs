@@ -29,11 +29,11 @@ public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node
     public bool DependsOnLoad { get; init; }
 }
 
-/// <param name="Passes">whether a retry is worthwhile</param>
-public sealed record LeftAlone(Service Service, string Why, bool Passes);
+/// <param name="IsTemporary">whether a retry is worthwhile</param>
+public sealed record Skipped(Service Service, string Why, bool IsTemporary);
 
-/// <param name="UnderWay">the number of earlier moves still in progress</param>
-public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<LeftAlone> LeftAlone, int UnderWay)
+/// <param name="InProgress">the number of earlier moves still in progress</param>
+public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<Skipped> LeftAlone, int InProgress)
 {
     /// <summary>Still hot after all moves, hottest first. Empty unless a service has the usage strategy.</summary>
     public ImmutableArray<HotNode> HotNodes { get; init; } = [];
@@ -65,21 +65,21 @@ public static class Rebalancer
     public static RebalancePlan Plan(
         StateSnapshot state, RebalanceScope scope, DateTimeOffset now, UsageSnapshot? usage = null)
     {
-        var (movable, skipped) = (new List<Service>(), ImmutableArray.CreateBuilder<LeftAlone>());
+        var (movable, skipped) = (new List<Service>(), ImmutableArray.CreateBuilder<Skipped>());
         foreach (var service in scope.Services)
             if (MoveObstacle.Of(state, service, scope.WithLocalData) is { } obstacle)
                 skipped.Add(obstacle);
             else
                 movable.Add(service);
         var inProgress = state.Tasks.Values
-            .Count(task => task is { Eviction.Gentle: true, Desired: <= TaskState.Complete });
-        var most = scope.MaxMoves - inProgress;
+            .Count(task => task is { Eviction.IsGraceful: true, Desired: <= TaskState.Complete });
+        var limit = scope.MaxMoves - inProgress;
         var run = new RebalancingRun(state, now, scope, usage);
         if (!movable.Concat(skipped.Select(left => left.Service)).Any(service => RanksByUsage(service, state)))
-            return new(Moves(movable, run, null, most), skipped.ToImmutable(), inProgress);
+            return new(Moves(movable, run, null, limit), skipped.ToImmutable(), inProgress);
         run.PredictLoads();
         var byUsage = movable.Where(service => RanksByUsage(service, state)).ToDictionary(service => service.Id);
-        var moves = Moves(movable, run, new HotNodeRelief(state, run, scope, byUsage, now), most);
+        var moves = Moves(movable, run, new HotNodeRelief(state, run, scope, byUsage, now), limit);
         return new(moves, skipped.ToImmutable(), inProgress)
         {
             HotNodes = [.. HotNodeRelief.HotNodes(run.Nodes)
@@ -89,20 +89,20 @@ public static class Rebalancer
 
     /// <summary>Repeats until no move is found, because one move can enable others.</summary>
     private static ImmutableArray<TaskMove> Moves(
-        List<Service> services, RebalancingRun run, HotNodeRelief? relief, int most)
+        List<Service> services, RebalancingRun run, HotNodeRelief? relief, int limit)
     {
         var moves = ImmutableArray.CreateBuilder<TaskMove>();
         int before;
         do
         {
             before = moves.Count;
-            while (moves.Count < most && relief?.NextMove() is { } relieving)
+            while (moves.Count < limit && relief?.NextMove() is { } relieving)
                 moves.Add(relieving);
             foreach (var service in services)
-                while (moves.Count < most && run.NextMove(service) is { } move)
+                while (moves.Count < limit && run.NextMove(service) is { } move)
                     moves.Add(move);
         }
-        while (moves.Count > before && moves.Count < most);
+        while (moves.Count > before && moves.Count < limit);
         return moves.ToImmutable();
     }
 }

@@ -17,7 +17,7 @@ public sealed class RebalancingController : IController
     private const int ObservedMoves = 50;
 
     /// <summary>How long node states must be stable first, because nodes often return together.</summary>
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(30);
 
     /// <summary>Usage snapshots wake no controller, so the loads are polled.</summary>
     private static readonly TimeSpan LoadCheckPeriod = TimeSpan.FromSeconds(30);
@@ -39,7 +39,7 @@ public sealed class RebalancingController : IController
     public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        change.Keys is not { } keys || keys.Any(key => Matters(key, change.Snapshot, before)) ? [All] : [];
+        change.Keys is not { } keys || keys.Any(key => IsRelevant(key, change.Snapshot, before)) ? [All] : [];
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
@@ -50,8 +50,8 @@ public sealed class RebalancingController : IController
         _isUsed = services.Length > 0;
         if (!_isUsed)
             return new([], null);
-        if (LastChange(state, now) is { } last && last + Settling > now)
-            return new([], last + Settling);
+        if (LastChange(state, now) is { } last && last + SettleTime > now)
+            return new([], last + SettleTime);
         var scope = new RebalanceScope(services, MaxMovesInProgress, WithLocalData: false)
         {
             IncludesAbandoned = false, MinAge = MinAge,
@@ -67,8 +67,8 @@ public sealed class RebalancingController : IController
             .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }).ToImmutableArray();
         if (byUsage.Length > 0)
             return new(transactions, now + LoadCheckPeriod);
-        var hasTemporaryObstacle = plan.LeftAlone.Any(skipped => skipped.Passes);
-        return new(transactions, hasTemporaryObstacle ? now + Settling : CooldownEnd(state, services, now));
+        var hasTemporaryObstacle = plan.LeftAlone.Any(skipped => skipped.IsTemporary);
+        return new(transactions, hasTemporaryObstacle ? now + SettleTime : CooldownEnd(state, services, now));
     }
 
     /// <summary>Plans moves without starting them, to record which nodes have a load-based move.</summary>
@@ -90,7 +90,7 @@ public sealed class RebalancingController : IController
     private static DateTimeOffset? LastChange(StateSnapshot state, DateTimeOffset now) => state.Nodes.Values
         .Select(node => (DateTimeOffset?)node.Status.Since).Where(since => since <= now).Max();
 
-    private bool Matters(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
+    private bool IsRelevant(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
         Table.Clusters => now.Cluster?.Spec.Strategy == SchedulingStrategy.Usage
             && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
@@ -104,5 +104,5 @@ public sealed class RebalancingController : IController
         && (now.Status.State != before?.Status.State || now.Spec.Availability != before.Spec.Availability);
 
     private static bool IsMoving(StateSnapshot state, string task) => state.Tasks.TryGetValue(task, out var moving)
-        && moving.Eviction is { Gentle: true } && moving.Status.State.HoldsResources();
+        && moving.Eviction is { IsGraceful: true } && moving.Status.State.HoldsResources();
 }

@@ -23,7 +23,7 @@ internal sealed class RebalancingRun
     private readonly HashSet<NodeId> _nominated;
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
     private StateSnapshot _state;
-    private Colocation _neighbours;
+    private Colocation _colocation;
     private RunNetworks _networks;
 
     public RebalancingRun(StateSnapshot state, DateTimeOffset now, RebalanceScope scope, UsageSnapshot? usage)
@@ -33,7 +33,7 @@ internal sealed class RebalancingRun
         _pools = new NodePools(_table);
         _nominated = [.. state.Unscoped.UnplacedTasks.Where(task => task.Nomination is not null)
             .Select(task => task.Nomination!.Node)];
-        _neighbours = new Colocation(state, _table);
+        _colocation = new Colocation(state, _table);
         _networks = new RunNetworks(state, new TaskAddresses(state));
     }
 
@@ -42,7 +42,7 @@ internal sealed class RebalancingRun
     /// <summary>Computes the loads as they will be when the moves under way are done. Call it first.</summary>
     public void PredictLoads()
     {
-        _table.Loads.Activate(_neighbours.Placed);
+        _table.Loads.Activate(_colocation.Placed);
         foreach (var task in _state.Unscoped.Tasks.Values)
         {
             if (task is { Desired: <= TaskState.Complete, Eviction: null } || !task.Status.State.HoldsResources()
@@ -51,7 +51,7 @@ internal sealed class RebalancingRun
             var load = LoadOf([task]);
             source.Load!.Stored -= load.Freed;
             Refresh(source);
-            if (task is { Desired: <= TaskState.Complete, Eviction.Gentle: true }
+            if (task is { Desired: <= TaskState.Complete, Eviction.IsGraceful: true }
                 && LikelyTarget(task, source) is { } target)
             {
                 target.Load!.Stored += load.Added;
@@ -130,7 +130,7 @@ internal sealed class RebalancingRun
             sorted = sorted.ThenByDescending(node => branches.Of(node)[depth]);
         }
         return sorted.ThenByDescending(group.StayingOn)
-            .ThenByDescending(node => NodeRank.Of(group.Request, node) with { Unmet = 0, Tie = 0 })
+            .ThenByDescending(node => NodeRank.Of(group.Request, node) with { Unmet = 0, TieBreaker = 0 })
             .ThenBy(node => node.Index).ToArray();
     }
 
@@ -223,7 +223,7 @@ internal sealed class RebalancingRun
         var changed = SharedTasks.AllSharersOf(task, _state).Select(sharer => after.Task(sharer.Id)!.NodeId)
             .Select(node => _table.Find(node!.Value.Value)!);
         _state = after;
-        _neighbours = new Colocation(_state, _table);
+        _colocation = new Colocation(_state, _table);
         _networks = new RunNetworks(_state, new TaskAddresses(_state));
         _moved.Add(task.Key);
         if (_table.Loads.IsActive)
@@ -241,7 +241,7 @@ internal sealed class RebalancingRun
 
     private GroupNodes ReadGroup(SchedulingRequest request, Candidate? leaving = null)
     {
-        var group = new GroupNodes(request, _table, _neighbours, _networks).Read(_state, _now);
+        var group = new GroupNodes(request, _table, _colocation, _networks).Read(_state, _now);
         if (leaving is not null)
             group.AddLeaving(leaving.Node.Key);
         return group;

@@ -81,13 +81,13 @@ internal sealed class GroupDependencies
     /// </summary>
     private (bool IsFull, bool Leaves, bool IsOutdated, bool Fails, int Sharers, int Slot, string Id) SourceRank(
         ServiceTask task, Sources sources) => (
-        SharersOf(task) >= sources.MostSharers, task.Eviction is not null,
+        SharersOf(task) >= sources.MaxSharers, task.Eviction is not null,
         task.Revision != sources.Service!.TemplateRevision,
         task is { Restart.Failures: > 0, Status.State: < TaskState.Running },
         SharersOf(task), task.Slot, task.Id.Value);
 
     private bool IsFull(Candidate candidate, Sources sources) =>
-        sources.On(candidate).TrueForAll(task => SharersOf(task) >= sources.MostSharers);
+        sources.On(candidate).TrueForAll(task => SharersOf(task) >= sources.MaxSharers);
 
     private int SharersOf(ServiceTask task) => _sharers.GetValueOrDefault(task.Id);
 
@@ -105,7 +105,7 @@ internal sealed record Sources(Dependency Dependency, Service? Service)
     private static readonly List<ServiceTask> NoTasks = [];
 
     /// <summary>The fair share: the group's tasks per source, rounded up.</summary>
-    public int MostSharers { get; init; }
+    public int MaxSharers { get; init; }
 
     /// <summary>Some of the service's tasks are still unassigned.</summary>
     public bool HasUnassigned { get; init; }

@@ -3,9 +3,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>Finds the tasks whose network or volumes are used by other tasks, called their sharers.</summary>
-internal static class SharedTasks
+public static class SharedTasks
 {
-    public static GroupDependencies Of(
+    internal static GroupDependencies Of(
         SchedulingRequest request, StateSnapshot state, CandidateTable table, RunPlacements placed)
     {
         if (request.Dependencies.IsEmpty)
@@ -20,14 +20,14 @@ internal static class SharedTasks
                 return new Sources(dependency, null);
             return new Sources(dependency, service)
             {
-                MostSharers = MostSharers(service),
+                MaxSharers = MaxSharers(service),
                 HasUnassigned =
                     state.TasksOf(service.Id).Values.Count(state.IsUnplaced) > placed.Of(service.Id).Count(),
                 ByNode = ByNode(service.Id, state, table, placed),
             };
         }
 
-        int MostSharers(Service source)
+        int MaxSharers(Service source)
         {
             var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
             var sharers = Math.Max(replicas, (ulong)own.Length + 1); // explain simulates one extra task
@@ -67,10 +67,10 @@ internal static class SharedTasks
 
     /// <summary>The task is assigned or running, and is not being evicted immediately.</summary>
     public static bool IsStaying(ServiceTask task) => task is { NodeId: not null, Desired: <= TaskState.Complete }
-        && task.Status.State.HoldsResources() && task.Eviction is null or { Gentle: true };
+        && task.Status.State.HoldsResources() && task.Eviction is null or { IsGraceful: true };
 
     /// <summary>Whether the shared task is still active on the sharer's node.</summary>
-    public static bool IsThere(ServiceTask? shared, ServiceTask sharer) =>
+    public static bool IsActiveFor(ServiceTask? shared, ServiceTask sharer) =>
         shared is not null && shared.NodeId == sharer.NodeId && IsStaying(shared);
 
     private static Dictionary<int, List<ServiceTask>> ByNode(

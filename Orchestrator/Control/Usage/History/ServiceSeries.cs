@@ -85,7 +85,7 @@ internal sealed class ServiceSeries(ServiceId id)
 
     private void RecordSpecChanges(StateSnapshot state, Service service, DateTimeOffset since, long now)
     {
-        var replicas = state.ScaledSpecOf(service).Mode.AtOnce;
+        var replicas = state.ScaledSpecOf(service).Mode.Concurrency;
         if (_service is null)
         {
             if (state.Revision(id, service.TemplateRevision) is { } template && template.Meta.CreatedAt >= since)

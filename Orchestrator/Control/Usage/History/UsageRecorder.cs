@@ -34,8 +34,8 @@ public sealed class UsageRecorder(DateTimeOffset since)
         if (_step is not { } start || start == StepOf(now))
             return null;
         _rows.Clear();
-        foreach (var track in _services.Values)
-            track.EndStep(_rows);
+        foreach (var series in _services.Values)
+            series.EndStep(_rows);
         foreach (var (node, sums) in _nodes)
             _rows.Add(sums.ToRow(HistoryRow.KeyOf(node)));
         _rows.Sort(static (a, b) => a.Key.CompareTo(b.Key));
@@ -53,11 +53,11 @@ public sealed class UsageRecorder(DateTimeOffset since)
         Select(state);
         foreach (var node in usage.Nodes.Values)
             foreach (var task in node.Report.Tasks)
-                if (_services.TryGetValue(task.ServiceId, out var track))
-                    track.Add(task.Rates);
-        foreach (var (id, track) in _services)
+                if (_services.TryGetValue(task.ServiceId, out var series))
+                    series.Add(task.Rates);
+        foreach (var (id, series) in _services)
             if (state.Service(id) is { } service)
-                track.EndSample(state, service, usage, _since, now);
+                series.EndSample(state, service, usage, _since, now);
             else
                 _services.Remove(id);
         foreach (var node in state.Nodes.Values.Take(MaxNodes))

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
-internal static class DrainMoves
+public static class DrainMoves
 {
     /// <summary>The number of target nodes tried for one volume in one drain.</summary>
     private const int MaxTargets = 5;
@@ -35,7 +35,7 @@ internal static class DrainMoves
     public static ImmutableArray<Change> Next(StateSnapshot state, Node node, string id, DateTimeOffset now)
     {
         if (MayRecover(node, SourceWaitLimit, now)
-            || MoveRecords.AllIn(state).Any(move => !move.IsOver && move.Source == node.Id))
+            || MoveRecords.AllIn(state).Any(move => !move.IsFinished && move.Source == node.Id))
             return [];
         // A volume with a hold is reserved by another backup, restore or move.
         var group = Remaining(state, node).Where(copy => copy.Hold is null)
@@ -93,8 +93,8 @@ internal static class DrainMoves
         var members = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)
             .SelectMany(service => MemberServices.OthersOf(state, service))
             .SelectMany(member => state.TasksOf(member.Id).Values).Where(task => task.Desired <= TaskState.Complete)
-            .Select(task => task.NodeId ?? task.OnlyNode).ToHashSet();
-        return state.Nodes.Values.Where(node => node.TakesTasks && MemoryPressure.Of(node) is null)
+            .Select(task => task.NodeId ?? task.PinnedNode).ToHashSet();
+        return state.Nodes.Values.Where(node => node.IsSchedulable && MemoryPressure.Of(node) is null)
             .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))
             .ThenBy(node => members.Contains(node.Id))
             .ThenBy(node => state.VolumesOn(node.Id).Count(copy => !copy.Slots.IsEmpty || copy.IsIncomplete))

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Volumes.Moves;
 /// The volumes ("copies") on one node that must move together, because tasks mount several of them, and the slots that
 /// move with them. Pure.
 /// </summary>
-internal sealed class MoveGroup
+public sealed class MoveGroup
 {
     private const int MaxVolumes = 100;
 
@@ -45,7 +45,7 @@ internal sealed class MoveGroup
     public static string? ObstacleOn(Node? node, string hostname) => node switch
     {
         null => $"node {hostname} was removed from the cluster",
-        { IsReady: false } => $"node {hostname} is {node.Status.State.Word()}",
+        { IsReady: false } => $"node {hostname} is {node.Status.State.Name()}",
         _ when !node.Description.Abilities.HasFlag(AgentAbilities.VolumeTransfers | AgentAbilities.Volumes) =>
             $"node {hostname} cannot move volumes: upgrade its swarmnet",
         _ => null,
@@ -61,14 +61,14 @@ internal sealed class MoveGroup
         foreach (var copy in _copies)
         {
             if (_users.IsMissing(copy) || !copy.IsCreated)
-                return $"volume {copy.PlainName} does not exist on node {copy.Hostname}";
+                return $"volume {copy.DisplayName} does not exist on node {copy.Hostname}";
             // The move would make the copy the newest one.
             if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
                 return pending;
             if (_state.Standalones.Values.FirstOrDefault(
                     user => user.NodeId == copy.NodeId && user.Volumes.Contains(copy.EngineName)) is { } container)
                 return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
-                    + $"{copy.PlainName}, and cannot follow it: remove that container first";
+                    + $"{copy.DisplayName}, and cannot follow it: remove that container first";
         }
         var source = _state.Node(_copies[0].NodeId);
         var obstacle = ObstacleOn(source, _copies[0].Hostname);
@@ -84,13 +84,13 @@ internal sealed class MoveGroup
         var name = target.Description.Hostname;
         if (ObstacleOn(target, name) is { } obstacle)
             return obstacle;
-        if (!target.TakesTasks)
+        if (!target.IsSchedulable)
             return $"node {name} accepts no tasks: see swarmnet explain node {name}";
         var draft = new VolumeDraft(_state, _now);
         foreach (var copy in _copies)
         {
             if (draft.ActiveOn(copy.Name, target.Id) is not null)
-                return $"node {name} has a copy of volume {copy.PlainName} of its own: see swarmnet volume ls"
+                return $"node {name} has a copy of volume {copy.DisplayName} of its own: see swarmnet volume ls"
                     + Namespaces.Flag(copy.Namespace);
             var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
             VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, hold), [copy]);

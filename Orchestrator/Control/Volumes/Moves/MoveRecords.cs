@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Finds and creates the records of volume moves. A move reserves its volumes with a hold. Pure.</summary>
-internal static class MoveRecords
+public static class MoveRecords
 {
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
 
     /// <summary>The volume's move in progress, or else its latest one.</summary>
     public static VolumeMove? LatestOf(StateSnapshot state, string name) =>
-        AllIn(state).Where(move => move.Volumes.Contains(name)).MaxBy(move => (!move.IsOver, move.Meta.CreatedAt));
+        AllIn(state).Where(move => move.Volumes.Contains(name)).MaxBy(move => (!move.IsFinished, move.Meta.CreatedAt));
 
     public static VolumeMove RowOf(MoveGroup group, string id, DateTimeOffset now) => new()
     {

@@ -13,38 +13,38 @@ public static class MoveRequests
     {
         var copy = SourceOf(new VolumeDraft(state, now).CopiesOf(name), name, source);
         if (copy.NodeId == target.Id)
-            throw BackupRunException.Conflict($"volume {copy.PlainName} is already on node {copy.Hostname}");
+            throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);
         VolumeRefusals.RequireNoHold(group.Copies);
         return (group.Obstacle() ?? group.RefusalBy(target)) is { } reason
-            ? throw BackupRunException.Conflict($"cannot move volume {copy.PlainName}: {reason}")
+            ? throw StorageException.Conflict($"cannot move volume {copy.DisplayName}: {reason}")
             : MoveRecords.Begin(state, group, target, MoveRecords.RowOf(group, id, now));
     }
 
     /// <summary>The leader ends the transfer first, and then releases the volumes.</summary>
     public static ImmutableArray<Change> Cancel(StateSnapshot state, string name, Node? source, DateTimeOffset now) =>
-        MoveRecords.AllIn(state).Where(move => !move.IsOver && move.Volumes.Contains(name))
+        MoveRecords.AllIn(state).Where(move => !move.IsFinished && move.Volumes.Contains(name))
             .Where(move => source is null || source.Id == move.Source).ToArray() switch
         {
-            [] => throw BackupRunException.Missing($"volume {EngineNames.Plain(name)} is not being moved"),
-            [{ IsBeforeSwitch: false } move] => throw BackupRunException.Conflict(
-                $"volume {EngineNames.Plain(name)} is already on node {move.TargetName}: move it back instead"),
+            [] => throw StorageException.Missing($"volume {EngineNames.DisplayName(name)} is not being moved"),
+            [{ IsBeforeSwitch: false } move] => throw StorageException.Conflict(
+                $"volume {EngineNames.DisplayName(name)} is already on node {move.TargetName}: move it back instead"),
             [var move] => [Change.Update(move with { Meta = move.Meta.Touched(now), IsCancelRequested = true })],
-            _ => throw BackupRunException.Conflict(
-                $"several copies of volume {EngineNames.Plain(name)} are being moved: select one with --from"),
+            _ => throw StorageException.Conflict(
+                $"several copies of volume {EngineNames.DisplayName(name)} are being moved: select one with --from"),
         };
 
     private static Volume SourceOf(IReadOnlyList<Volume> copies, string name, Node? source)
     {
-        var plainName = EngineNames.Plain(name);
+        var plainName = EngineNames.DisplayName(name);
         var active = copies.Where(copy => copy.IsActive && (source is null || copy.NodeId == source.Id)).ToList();
         return active.Find(copy => copy.IsBound) ?? active switch
         {
             [var only] => only,
             [] when copies.Count == 0 => throw VolumeRefusals.NotFound(name),
-            [] => throw BackupRunException.Missing($"volume {plainName} has no current copy"
+            [] => throw StorageException.Missing($"volume {plainName} has no current copy"
                 + $"{(source is null ? "" : $" on node {source.Description.Hostname}")}: see swarmnet volume ls"),
-            _ => throw BackupRunException.Conflict(
+            _ => throw StorageException.Conflict(
                 $"volume {plainName} has copies on several nodes: select one with --from"),
         };
     }

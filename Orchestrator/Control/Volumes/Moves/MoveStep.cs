@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-internal sealed record MoveDecision(ImmutableArray<Change> Changes, TransferCommand Command = TransferCommand.None)
+public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferCommand Command = TransferCommand.None)
 {
     public static MoveDecision Nothing { get; } = new([]);
 }
@@ -13,7 +13,7 @@ internal sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComm
 /// target volumes meanwhile. Pure; one instance for each decision.
 /// </summary>
 /// <param name="transfer">null if this leader has no streams for the move</param>
-internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
+public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
 {
     private const int MaxAttempts = 10;
     private const int MaxStops = 3;
@@ -70,7 +70,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     {
         if (transfer is not null)
             return new([], TransferCommand.Close);
-        return move.IsOver ? Expire() : AwaitStart();
+        return move.IsFinished ? Expire() : AwaitStart();
     }
 
     private MoveDecision OpenTransfer()
@@ -89,7 +89,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
                 : ReportProgress(status);
         // This write proves that the attempt is still the current one, after its receiver has replaced all others.
         if (!status.IsStarted)
-            return new([Update(In(VolumeMovePhase.Copying) with
+            return new([Update(WithPhase(VolumeMovePhase.Copying) with
             {
                 Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
             })], TransferCommand.Start);
@@ -130,14 +130,14 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
         var stop = VolumeHolds.Stop(state, _draft, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
         if (stop.Waiting is { } limit)
             return Wait(idle, limit);
-        var stopping = In(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
+        var stopping = WithPhase(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
         return new([Update(stopping), .. _draft.Changes, .. stop.Changes]);
     }
 
     private MoveDecision Wait(TransferStatus idle, string reason)
     {
         if (move.Phase != VolumeMovePhase.Waiting)
-            return new([Update(In(VolumeMovePhase.Waiting, reason))]);
+            return new([Update(WithPhase(VolumeMovePhase.Waiting, reason))]);
         if (InPhase > WaitLimit)
             return Fail($"it waited {WaitLimit.TotalMinutes:0} minutes because {reason}");
         if (move.Message != reason)
@@ -159,7 +159,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     {
         var group = new MoveGroup(state, Sources, now);
         return group.Copies.Skip(Sources.Length).FirstOrDefault() is { } added
-            ? $"a task now also mounts volume {added.PlainName}: start the move again"
+            ? $"a task now also mounts volume {added.DisplayName}: start the move again"
             : group.Obstacle() ?? group.RefusalBy(state.Node(move.Target!.Value)!);
     }
 
@@ -168,7 +168,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     private MoveDecision AwaitStop()
     {
         if (Sources.All(copy => VolumeHolds.AreUsersStopped(state, copy)))
-            return new([Update(In(VolumeMovePhase.Finishing))], TransferCommand.FinalPass);
+            return new([Update(WithPhase(VolumeMovePhase.Finishing))], TransferCommand.FinalPass);
         return AwaitUsers(Users().Where(task => !Suspensions.IsStopped(task)));
     }
 
@@ -187,13 +187,13 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
         if (Obstacle() is { } obstacle)
             return Fail(obstacle);
         // The node could resume a suspended task on the old copy. The time limit for its end starts here.
-        if (Suspensions.EndUsers(state, Sources, now) is { IsEmpty: false } evictions)
-            return new([Update(In(VolumeMovePhase.Finishing)), .. evictions]);
+        if (Suspensions.EvictUsers(state, Sources, now) is { IsEmpty: false } evictions)
+            return new([Update(WithPhase(VolumeMovePhase.Finishing)), .. evictions]);
         if (Users().Any())
             return AwaitUsers(Users());
         foreach (var (source, target) in Sources.Zip(Targets))
             VolumeSwitch.Complete(_draft, target, [source]);
-        return new([Update(In(VolumeMovePhase.Starting)), .. _draft.Changes]);
+        return new([Update(WithPhase(VolumeMovePhase.Starting)), .. _draft.Changes]);
     }
 
     private MoveDecision AwaitStart()
@@ -204,10 +204,10 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             && VolumeMounts.Of(state, task).Any(mount => copies.Any(copy => copy.Name == mount.Name
                 && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))))));
         if (late is null)
-            return new([Update(In(VolumeMovePhase.Completed))]);
+            return new([Update(WithPhase(VolumeMovePhase.Completed))]);
         return InPhase < StartLimit
             ? MoveDecision.Nothing
-            : new([Update(In(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
+            : new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
     }
 
     /// <summary>The tasks run on the source again, and the next attempt keeps the data that has arrived.</summary>
@@ -220,7 +220,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             return MoveDecision.Nothing;
         if (Sources.Any(copy => copy.Hold!.StopsTasks))
             VolumeHolds.Mark(_draft, Sources, MoveRecords.HoldOf(move));
-        var next = isPreparing ? move with { Message = reason } : In(VolumeMovePhase.Preparing, reason);
+        var next = isPreparing ? move with { Message = reason } : WithPhase(VolumeMovePhase.Preparing, reason);
         return new([Update(next), .. _draft.Changes], TransferCommand.Close);
     }
 
@@ -233,15 +233,15 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
         var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
         foreach (var copy in Sources.Concat(Targets))
             if (keepsTargets)
-                VolumeHolds.Keep(_draft, copy);
+                VolumeHolds.ReleaseAndKeep(_draft, copy);
             else
                 VolumeHolds.Release(_draft, copy);
         if (keepsTargets)
             message += $"{(message.Length > 0 ? "; " : "")}the incomplete copy on node {move.TargetName} was kept";
-        var ended = In(phase, message) with
+        var ended = WithPhase(phase, message) with
         {
             IsTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact
-                && (transfer?.FailedNode == move.Target || state.Node(move.Target!.Value) is not { TakesTasks: true }),
+                && (transfer?.FailedNode == move.Target || state.Node(move.Target!.Value) is not { IsSchedulable: true }),
         };
         return new([Update(ended), .. _draft.Changes], TransferCommand.Close);
     }
@@ -263,7 +263,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
         return isExpired ? new([Change.Delete(move)]) : MoveDecision.Nothing;
     }
 
-    private VolumeMove In(VolumeMovePhase phase, string message = "") =>
+    private VolumeMove WithPhase(VolumeMovePhase phase, string message = "") =>
         move with { Phase = phase, PhaseSince = now, Message = message };
 
     private Change Update(VolumeMove next) => Change.Update(next with { Meta = next.Meta.Touched(now) });

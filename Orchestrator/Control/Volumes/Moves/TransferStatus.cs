@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>The state of one volume transfer attempt. In memory only, so it is lost with the leadership.</summary>
-internal sealed record TransferStatus
+public sealed record TransferStatus
 {
     /// <summary>A step is running: opening the streams, starting the receiver, or a copy pass.</summary>
     public bool IsBusy { get; init; } = true;
@@ -35,14 +35,14 @@ internal sealed record TransferStatus
     /// <summary>Another attempt would fail too.</summary>
     public bool IsFatal { get; init; }
 
-    public TransferStatus Beginning(TransferCommand command, DateTimeOffset now) => this with
+    public TransferStatus Starting(TransferCommand command, DateTimeOffset now) => this with
     {
         IsBusy = true, IsStarted = true, Passes = Passes + (command == TransferCommand.Start ? 0 : 1),
         IsFinal = command == TransferCommand.FinalPass, Bytes = 0, PreviousBytes = Bytes, ActiveAt = now,
     };
 }
 
-internal enum TransferCommand
+public enum TransferCommand
 {
     None,
     Open,

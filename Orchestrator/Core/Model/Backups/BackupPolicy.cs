@@ -54,7 +54,7 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 
     public string? UniqueName => null;
 
-    public static string KeyOf(string space, string volume) => volume.Length == 0 ? "cluster" : $"{space}/{volume}";
+    public static string KeyOf(string ns, string volume) => volume.Length == 0 ? "cluster" : $"{ns}/{volume}";
 
     public static bool IsTemplate(string volume) => volume.Contains(SlotTemplate, StringComparison.Ordinal);
 

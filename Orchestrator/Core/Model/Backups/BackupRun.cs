@@ -121,12 +121,12 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     public bool IsReadingDump =>
         IsRestore && !Settings.Command.IsEmpty && Phase is BackupPhase.Preparing or BackupPhase.Importing;
 
-    public bool IsOver => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
+    public bool IsFinished => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
     /// <summary>Equal for the runs of one volume, and for those of the cluster state.</summary>
     public string Subject => BackupPolicy.KeyOf(Namespace, Volume);
 
-    public BackupRun Warned(string warning) =>
+    public BackupRun WithWarning(string warning) =>
         warning.Length == 0 ? this : this with { Warning = Warning.Length > 0 ? $"{Warning}; {warning}" : warning };
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };

@@ -9,8 +9,8 @@ public static class EngineNames
     /// <summary>The underscore after it ends the namespace's name, which cannot contain one.</summary>
     public const string Prefix = "swarmnet-ns_";
 
-    /// <param name="space">the namespace in its stored form: empty for the default one</param>
-    public static string Of(string space, string name) => space.Length == 0 ? name : $"{Prefix}{space}_{name}";
+    /// <param name="ns">the namespace in its stored form: empty for the default one</param>
+    public static string Of(string ns, string name) => ns.Length == 0 ? name : $"{Prefix}{ns}_{name}";
 
     /// <returns>empty for the default namespace</returns>
     public static string NamespaceOf(string engineName) =>
@@ -20,21 +20,21 @@ public static class EngineNames
             : "";
 
     /// <summary>The name that users see, without the namespace prefix.</summary>
-    public static string Plain(string engineName) => NamespaceOf(engineName) is { Length: > 0 } space
-        ? engineName[(Prefix.Length + space.Length + 1)..]
+    public static string DisplayName(string engineName) => NamespaceOf(engineName) is { Length: > 0 } ns
+        ? engineName[(Prefix.Length + ns.Length + 1)..]
         : engineName;
 
     /// <summary>The arguments that select the object in a suggested command.</summary>
-    public static string Arguments(string engineName) => Plain(engineName) + Namespaces.Flag(NamespaceOf(engineName));
+    public static string Arguments(string engineName) => DisplayName(engineName) + Namespaces.Flag(NamespaceOf(engineName));
 
     /// <summary>Volume plugins may ignore case, or take a name as a path.</summary>
     /// <param name="name">with templates expanded</param>
     /// <returns>why the name could refer to an object of another namespace; null if it cannot</returns>
-    public static string? ProblemOf(string space, string name)
+    public static string? ProblemOf(string ns, string name)
     {
         if (name.Contains(Prefix, StringComparison.OrdinalIgnoreCase))
             return $"the name '{name}' contains {Prefix}, which is reserved for namespaces: choose another name";
-        if (space.Length > 0 && name.Contains('/', StringComparison.Ordinal))
+        if (ns.Length > 0 && name.Contains('/', StringComparison.Ordinal))
             return $"the name '{name}' contains a slash, which only the namespace {Namespaces.Default} allows";
         return null;
     }

@@ -10,7 +10,7 @@ public sealed record ClusterEvent
     /// <summary>The attribute that events of objects outside the default namespace have.</summary>
     public const string NamespaceAttribute = "namespace";
 
-    [Key(0)] public required EventPlace Place { get; init; }
+    [Key(0)] public required EventCursor Cursor { get; init; }
 
     /// <summary>Never earlier than the previous event's time.</summary>
     [Key(1)] public required DateTimeOffset At { get; init; }
@@ -30,10 +30,10 @@ public sealed record ClusterEvent
 
 /// <summary>An event cursor, such as <c>48123-0</c>. It is the same on every manager.</summary>
 [MessagePackObject]
-public sealed record EventPlace
+public sealed record EventCursor
 {
     /// <summary>Before all events.</summary>
-    public static EventPlace Beginning { get; } = new();
+    public static EventCursor Start { get; } = new();
 
     /// <summary>The index of the log entry that caused the event.</summary>
     [Key(0)] public ulong Index { get; init; }
@@ -42,19 +42,19 @@ public sealed record EventPlace
     [Key(1)] public int Number { get; init; }
 
     /// <summary>The cursor after all events of the entry.</summary>
-    public static EventPlace Behind(ulong index) => new() { Index = index, Number = int.MaxValue };
+    public static EventCursor After(ulong index) => new() { Index = index, Number = int.MaxValue };
 
     /// <returns>null if the text is not a valid cursor</returns>
-    public static EventPlace? TryParse(string text) =>
+    public static EventCursor? TryParse(string text) =>
         text.Split('-') is [var index, var number]
         && ulong.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out var entry)
         && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var at)
-            ? new EventPlace { Index = entry, Number = at } : null;
+            ? new EventCursor { Index = entry, Number = at } : null;
 
     /// <summary>The cursor from which reading starts with this event.</summary>
-    public EventPlace JustBefore => new() { Index = Index, Number = Number - 1 };
+    public EventCursor JustBefore => new() { Index = Index, Number = Number - 1 };
 
-    public bool IsBehind(EventPlace other) => Index == other.Index ? Number > other.Number : Index > other.Index;
+    public bool IsAfter(EventCursor other) => Index == other.Index ? Number > other.Number : Index > other.Index;
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Index}-{Number}");
 }

@@ -34,13 +34,13 @@ public sealed record NetworkSet : ManagerMessage
     /// <summary>Tasks of these services that have addresses, and containers that joined these networks.</summary>
     [Key(8)] public ImmutableArray<RoutedTask> Tasks { get; init; } = [];
 
-    [Key(9)] public ImmutableArray<int> GoneNodes { get; init; } = [];
+    [Key(9)] public ImmutableArray<int> RemovedNodes { get; init; } = [];
 
-    [Key(10)] public ImmutableArray<NetworkId> GoneNetworks { get; init; } = [];
+    [Key(10)] public ImmutableArray<NetworkId> RemovedNetworks { get; init; } = [];
 
-    [Key(11)] public ImmutableArray<ServiceId> GoneServices { get; init; } = [];
+    [Key(11)] public ImmutableArray<ServiceId> RemovedServices { get; init; } = [];
 
-    [Key(12)] public ImmutableArray<TaskId> GoneTasks { get; init; } = [];
+    [Key(12)] public ImmutableArray<TaskId> RemovedTasks { get; init; } = [];
 
     /// <summary>Null if unchanged. Like certificates, sent only with <see cref="AgentAbilities.Gateway"/>.</summary>
     [Key(13)] public ProxySettings? Proxy { get; init; }
@@ -48,17 +48,17 @@ public sealed record NetworkSet : ManagerMessage
     [Key(14)] public ImmutableArray<ServedCertificate> Certificates { get; init; } = [];
 
     /// <summary>The hosts of removed certificates.</summary>
-    [Key(15)] public ImmutableArray<string> GoneCertificates { get; init; } = [];
+    [Key(15)] public ImmutableArray<string> RemovedCertificates { get; init; } = [];
 
     /// <summary>Service names on these networks. Agents before version 0.3 skip them.</summary>
     [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
 
     /// <summary>The IDs of removed service names.</summary>
-    [Key(17)] public ImmutableArray<string> GoneNames { get; init; } = [];
+    [Key(17)] public ImmutableArray<string> RemovedNames { get; init; } = [];
 
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
-        && GoneNodes.IsEmpty && GoneNetworks.IsEmpty && GoneServices.IsEmpty && GoneTasks.IsEmpty
-        && Proxy is null && Certificates.IsEmpty && GoneCertificates.IsEmpty && Names.IsEmpty && GoneNames.IsEmpty;
+        && RemovedNodes.IsEmpty && RemovedNetworks.IsEmpty && RemovedServices.IsEmpty && RemovedTasks.IsEmpty
+        && Proxy is null && Certificates.IsEmpty && RemovedCertificates.IsEmpty && Names.IsEmpty && RemovedNames.IsEmpty;
 }
 
 /// <summary>A node as a peer on the data path.</summary>
@@ -103,7 +103,7 @@ public sealed record RoutedNetwork
     [Key(10)] public bool Encrypted { get; init; }
 
     /// <summary>The engine's driver for an engine-managed network; empty for overlay networks.</summary>
-    [Key(11)] public string ForeignDriver { get; init; } = "";
+    [Key(11)] public string EngineDriver { get; init; } = "";
 
     [Key(12)] public string ConfigFrom { get; init; } = "";
 
@@ -241,7 +241,7 @@ public sealed record RoutedTask
     [Key(7)] public ImmutableArray<string> Aliases { get; init; } = [];
 
     /// <summary>The task is desired to run, whether or not it is ready.</summary>
-    [Key(8)] public bool IsWanted { get; init; }
+    [Key(8)] public bool IsDesired { get; init; }
 
     /// <summary>Its own upstream DNS servers.</summary>
     [Key(9)] public ImmutableArray<string> Nameservers { get; init; } = [];
@@ -277,7 +277,7 @@ public sealed record RoutedTask
     [Key(19)] public bool IsOnTrial { get; init; }
 
     /// <summary>True for a standalone container that is attached to the network.</summary>
-    public bool IsGuest => string.IsNullOrEmpty(Service.Value);
+    public bool IsStandalone => string.IsNullOrEmpty(Service.Value);
 }
 
 /// <summary>Acknowledges that the node has applied a <see cref="NetworkSet"/> and all earlier ones.</summary>
@@ -357,5 +357,5 @@ public sealed record NodeNetworking
     [Key(7)] public ImmutableArray<string> FailingRoutes { get; init; } = [];
 
     /// <summary>The numbers of the probed nodes that do not respond on the path of the tasks' traffic.</summary>
-    [Key(8)] public ImmutableArray<int> SilentPeers { get; init; } = [];
+    [Key(8)] public ImmutableArray<int> UnreachablePeers { get; init; } = [];
 }

@@ -41,7 +41,7 @@ public sealed record SwarmNetwork : IStoreObject, INamespaced
     public string? UniqueName => Namespaces.Qualify(Namespace, Spec.Name);
 
     /// <summary>Every namespace uses the ingress network, on which tasks do not reach each other.</summary>
-    public bool IsVisibleIn(string space) => space == Namespace || Spec.Ingress || SharedWith.Contains(space);
+    public bool IsVisibleIn(string ns) => ns == Namespace || Spec.Ingress || SharedWith.Contains(ns);
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

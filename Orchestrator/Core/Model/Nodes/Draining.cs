@@ -26,7 +26,7 @@ public static class Draining
             : null;
 
     /// <summary>A drain's labels are removed when it ends, unless they were changed in the same update.</summary>
-    public static NodeSpec Following(NodeSpec before, NodeSpec next) =>
+    public static NodeSpec AfterUpdate(NodeSpec before, NodeSpec next) =>
         before.Availability == Availability.Drain && next.Availability != Availability.Drain
             ? next with
             {

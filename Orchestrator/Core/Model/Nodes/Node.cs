@@ -43,7 +43,7 @@ public sealed record Node : IStoreObject
     public bool IsDown => Status.State == NodeState.Down;
 
     /// <summary>The node accepts new tasks.</summary>
-    public bool TakesTasks => IsAvailable && !IsDiskFull;
+    public bool IsSchedulable => IsAvailable && !IsDiskFull;
 
     public bool IsDiskFull => Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 

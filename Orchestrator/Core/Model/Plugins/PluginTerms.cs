@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>Names of plugins, extension points and phases, as manifests and the API spell them.</summary>
-internal static class PluginTerms
+public static class PluginTerms
 {
     /// <summary>Short enough for the path of a Unix socket.</summary>
     public const int MaxNameLength = 40;

@@ -32,7 +32,7 @@ public sealed record QueueSettings
                 ? string.Create(CultureInfo.InvariantCulture, $"guarantee.{guarantee.Resource}={guarantee.Percent}%")
                 : string.Create(CultureInfo.InvariantCulture, $"guarantee.{guarantee.Resource}={guarantee.Amount}");
         if (Reclaim != ReclaimPolicy.Never)
-            yield return $"reclaim={Reclaim.Word()}";
+            yield return $"reclaim={Reclaim.Name()}";
         if (IsProtected)
             yield return "reclaimable=false";
     }
@@ -45,7 +45,7 @@ public sealed record QueueSettings
 public sealed record ResourceGuarantee
 {
     /// <summary>The relative amount of the whole cluster.</summary>
-    public const long Whole = 10_000;
+    public const long FullShare = 10_000;
 
     /// <summary>See <see cref="ResourceNames"/>.</summary>
     [Key(0)] public required string Resource { get; init; }
@@ -73,7 +73,7 @@ public enum ReclaimPolicy
 
 public static class ReclaimPolicies
 {
-    public static string Word(this ReclaimPolicy policy) => policy switch
+    public static string Name(this ReclaimPolicy policy) => policy switch
     {
         ReclaimPolicy.Never => "never",
         ReclaimPolicy.Guarantee => "guarantee",

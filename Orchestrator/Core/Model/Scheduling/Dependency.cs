@@ -17,7 +17,7 @@ public sealed record Dependency(string Service)
     public bool ReadOnly { get; init; }
 
     /// <summary><c>network and volumes</c></summary>
-    public string What => (Network, Volumes) switch
+    public string Description => (Network, Volumes) switch
     {
         (true, true) => "network and volumes",
         (true, false) => "network",

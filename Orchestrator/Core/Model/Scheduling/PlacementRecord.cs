@@ -22,7 +22,7 @@ public sealed record PlacementRecord : IStoreObject
 
     public string Namespace => ServiceName[..Math.Max(0, ServiceName.IndexOf('/', StringComparison.Ordinal))];
 
-    public string PlainName => ServiceName[(ServiceName.IndexOf('/', StringComparison.Ordinal) + 1)..];
+    public string DisplayName => ServiceName[(ServiceName.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
     public string Key => ServiceName;
 

@@ -70,7 +70,7 @@ public sealed record ContainerSpec
     [Key(27)] public SecurityProfiles? Profiles { get; init; }
 
     /// <summary>Whether the container references secrets or configs.</summary>
-    public bool NamesFiles => !Secrets.IsEmpty || !Configs.IsEmpty;
+    public bool UsesFiles => !Secrets.IsEmpty || !Configs.IsEmpty;
 }
 
 /// <summary>Null and 0 inherit the image's value, or else the engine's default.</summary>

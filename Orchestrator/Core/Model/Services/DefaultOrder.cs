@@ -4,7 +4,7 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Core.Model;
 
 /// <summary>The update and rollback order for specs that set none. Derived from the spec, and never stored.</summary>
-internal static class DefaultOrder
+public static class DefaultOrder
 {
     public static UpdateOrder Of(ServiceSpec spec) =>
         spec.HasAutomaticOrder && GatewayOptions.Domains.IsSet(spec) && AllowsTwoTasks(spec)
@@ -32,7 +32,7 @@ internal static class DefaultOrder
 
     private static bool AllowsTwoTasks(ServiceSpec spec) =>
         !WritableMounts.NeedSingleWriter(spec.Template, order: null)
-        && !Exclusiveness.IsOnePerSlot(spec)
+        && !ExclusiveServices.IsOnePerSlot(spec)
         && !IdentityOptions.Ordered.Of(spec)
         && ServiceOptions.VolumesFrom.Of(spec).IsEmpty
         && ServiceOptions.Devices.Of(spec).IsEmpty

@@ -5,7 +5,7 @@ public static class DevicePath
 {
     private const string Root = "/dev/";
 
-    public static bool Is(string unit) =>
+    public static bool IsValid(string unit) =>
         unit.Length > Root.Length && unit.StartsWith(Root, StringComparison.Ordinal)
         && !unit.Split('/').Contains("..");
 }

@@ -75,7 +75,7 @@ public sealed record ServiceRevision : IStoreObject
     [Key(3)] public required ServiceSpec Spec { get; init; }
 
     /// <summary>The author: a user's name, or <c>hook ID</c>. Empty in a cluster without users.</summary>
-    [Key(4)] public string MadeBy { get; init; } = "";
+    [Key(4)] public string Author { get; init; } = "";
 
     /// <summary>Some nodes that ran the service before it was scaled to zero. Set after the creation.</summary>
     [Key(5)] public ImmutableArray<NodeId> FormerNodes { get; init; } = [];
@@ -129,7 +129,7 @@ public sealed record UpdateStatus
     public UpdateReason Reason => StoredReason == UpdateReason.None ? ReleasedTexts.ReasonOf(this) : StoredReason;
 
     /// <summary>Tasks are being replaced, or will be.</summary>
-    public bool IsUnderWay => State is UpdateState.Updating or UpdateState.RollbackStarted;
+    public bool IsInProgress => State is UpdateState.Updating or UpdateState.RollbackStarted;
 
     /// <summary>No further task is replaced until the update is resumed or rolled back.</summary>
     public bool IsPaused => State is UpdateState.Paused or UpdateState.RollbackPaused;

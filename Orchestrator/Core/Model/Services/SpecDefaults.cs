@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>Fills in a spec's defaults, for clients that request them and for comparing specs.</summary>
-internal static class SpecDefaults
+public static class SpecDefaults
 {
     /// <summary>For <c>insertDefaults=true</c>. Never store the result: defaults would become settings.</summary>
     public static ServiceSpec Insert(ServiceSpec spec) => spec with

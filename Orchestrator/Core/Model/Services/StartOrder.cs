@@ -31,7 +31,7 @@ public static class StartOrder
     internal static OptionType<ImmutableArray<StartAfter>> Type =>
         new("service", Parse) { Empty = [], IsLenient = true, FlagKind = FlagKind.List };
 
-    public static string Word(StartCondition condition) => Conditions[(int)condition];
+    public static string NameOf(StartCondition condition) => Conditions[(int)condition];
 
     private static ParsedValue<ImmutableArray<StartAfter>> Parse(string text)
     {

@@ -111,7 +111,7 @@ public sealed record AssignmentSet : ManagerMessage
 
     [Key(1)] public ulong AppliesTo { get; init; }
 
-    [Key(2)] public ulong ResultsIn { get; init; }
+    [Key(2)] public ulong Number { get; init; }
 
     /// <summary>New and changed tasks.</summary>
     [Key(3)] public ImmutableArray<Assignment> Put { get; init; } = [];
@@ -143,7 +143,7 @@ public sealed record Assignment
     [Key(6)] public TaskState Desired { get; init; }
 
     /// <summary>The status stored by the managers. The agent reports only newer ones.</summary>
-    [Key(7)] public TaskStatus Known { get; init; } = new();
+    [Key(7)] public TaskStatus StoredStatus { get; init; } = new();
 
     [Key(8)] public required TaskTemplate Template { get; init; }
 
@@ -303,7 +303,7 @@ public sealed record LogOptions
     /// Requests usage instead of logs: one line per task with its current <see cref="ContainerStats"/>. Version 0.1
     /// ignores this and sends the log, so also request zero log lines.
     /// </summary>
-    [Key(5)] public bool Use { get; init; }
+    [Key(5)] public bool SendsUsage { get; init; }
 
     /// <summary>
     /// The name of an init container or sidecar. A task without such a container returns its main container's log, so

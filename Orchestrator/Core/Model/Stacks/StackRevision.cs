@@ -15,7 +15,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
     [Key(3)] public string Namespace { get; init; } = "";
 
     /// <summary>Empty in a cluster without users.</summary>
-    [Key(4)] public string MadeBy { get; init; } = "";
+    [Key(4)] public string Author { get; init; } = "";
 
     /// <summary>
     /// A client is sending its changes one by one, so it has no objects yet. Only the newest revision can be open.
@@ -62,7 +62,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 
     /// <summary>The keys of one stack are adjacent, oldest first.</summary>
-    public static string PrefixOf(string space, string stack) => $"{space}/{Uri.EscapeDataString(stack)}/";
+    public static string PrefixOf(string ns, string stack) => $"{ns}/{Uri.EscapeDataString(stack)}/";
 }
 
 /// <summary>Holds a copy of the spec, because a service's own revisions are deleted with it.</summary>

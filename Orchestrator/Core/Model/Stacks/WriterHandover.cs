@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Model;
 /// </summary>
 /// <param name="changes">the services that stay; a new one has no earlier spec</param>
 /// <param name="written">the volumes and host paths that a service can write to</param>
-internal sealed class WriterHandover<TSpec>(
+public sealed class WriterHandover<TSpec>(
     IEnumerable<(TSpec? Before, TSpec After)> changes, Func<TSpec?, IEnumerable<string>> written)
     where TSpec : class
 {

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>A stream to a node could not be opened. The message is printed after a task's name.</summary>
-internal sealed class NodeStreamException(string message) : Exception(message)
+public sealed class NodeStreamException(string message) : Exception(message)
 {
     public NodeStreamException(InviteOutcome outcome)
         : this(outcome switch

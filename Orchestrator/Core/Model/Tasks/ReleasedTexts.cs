@@ -26,9 +26,9 @@ public static class ReleasedTexts
 
     public static StopCause CauseOf(Eviction eviction) => eviction switch
     {
-        { Drains: true } => StopCause.Drain,
-        { Gentle: true } => StopCause.Rebalancing,
-        { For: not null } => StopCause.Preemption,
+        { IsDrain: true } => StopCause.Drain,
+        { IsGraceful: true } => StopCause.Rebalancing,
+        { Preemptor: not null } => StopCause.Preemption,
         _ when eviction.Reason.StartsWith(MemoryEvictionPrefix, StringComparison.Ordinal) => StopCause.MemoryPressure,
         _ when eviction.Reason.Split(' ') is ["volume", _, "is", ..] => StopCause.VolumeCopy,
         _ => StopCause.Unknown,
@@ -44,7 +44,7 @@ public static class ReleasedTexts
         var container = ContainerOf(status);
         return new TaskError
         {
-            Kind = status.State.IsTerminal() ? KindOfEnd(status.Error, container) : KindOf(status.Error, container),
+            Kind = status.State.IsTerminal() ? KindOfTerminal(status.Error, container) : KindOf(status.Error, container),
             Container = container,
             IsOutOfMemory = Has(status.Error, ": out of memory") || Has(status.Error, "killed for lack of memory"),
         };
@@ -54,11 +54,11 @@ public static class ReleasedTexts
 
     public static bool HasUnappliedUploads(TaskStatus status) => Starts(status.Notice, UploadNames.NotApplied);
 
-    public static TrialHolder TrialOf(TaskStatus status) => status.Message switch
+    public static TrialKind TrialOf(TaskStatus status) => status.Message switch
     {
-        NodeTrial => TrialHolder.Node,
-        LeaderTrial => TrialHolder.Leader,
-        _ => TrialHolder.None,
+        NodeTrial => TrialKind.Node,
+        LeaderTrial => TrialKind.Leader,
+        _ => TrialKind.None,
     };
 
     public static UpdateReason ReasonOf(UpdateStatus status) => status.Message switch
@@ -101,7 +101,7 @@ public static class ReleasedTexts
         return Starts(error, NotReady) || Starts(error, "sidecar ") ? TaskErrorKind.NotReady : TaskErrorKind.Other;
     }
 
-    private static TaskErrorKind KindOfEnd(string error, string container)
+    private static TaskErrorKind KindOfTerminal(string error, string container)
     {
         var init = $"init container {container} ";
         if (Starts(error, init))

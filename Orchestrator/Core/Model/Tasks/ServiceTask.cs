@@ -77,10 +77,10 @@ public sealed record ServiceTask : IStoreObject
     [Key(13)] public DateTimeOffset? RunningSince { get => _runningSince.Value; init => _runningSince = new(value); }
 
     /// <summary>The node that a task of a global service or job is bound to; otherwise null.</summary>
-    [Key(14)] public NodeId? OnlyNode
+    [Key(14)] public NodeId? PinnedNode
     {
-        get => _rare.OnlyNode;
-        init => _rare = value == OnlyNode ? _rare : _rare with { OnlyNode = value };
+        get => _rare.PinnedNode;
+        init => _rare = value == PinnedNode ? _rare : _rare with { PinnedNode = value };
     }
 
     /// <summary>The number of the task's <see cref="JobRun"/>; 0 unless its service is a job.</summary>
@@ -133,7 +133,7 @@ public sealed record ServiceTask : IStoreObject
 
     public string? UniqueName => null;
 
-    public TaskSlot Place => new(Run, Slot, OnlyNode);
+    public TaskSlot SlotKey => new(Run, Slot, PinnedNode);
 
     /// <summary>The desired state once the task may start: running for a service, complete for a job.</summary>
     public TaskState Goal => Run == 0 ? TaskState.Running : TaskState.Complete;
@@ -147,7 +147,7 @@ public sealed record ServiceTask : IStoreObject
 
     /// <summary>Most tasks have none of these, and share one instance.</summary>
     private sealed record RareFields(
-        TaskGrant? Grant = null, Eviction? Eviction = null, DateTimeOffset? StaysUntil = null, NodeId? OnlyNode = null,
+        TaskGrant? Grant = null, Eviction? Eviction = null, DateTimeOffset? StaysUntil = null, NodeId? PinnedNode = null,
         ulong Run = 0, Nomination? Nomination = null, Suspension? Suspension = null, ulong PromotionIndex = 0,
         bool IsIsolated = false)
     {
@@ -197,20 +197,20 @@ public sealed record Eviction
     /// A graceful move: the task stops within the service's update limits, after its replacement runs unless the order
     /// is stop-first. If false, the task stops immediately.
     /// </summary>
-    [Key(2)] public bool Gentle { get; init; }
+    [Key(2)] public bool IsGraceful { get; init; }
 
     /// <summary>The pending task that preempts this one; null for other evictions.</summary>
-    [Key(3)] public TaskId? For { get; init; }
+    [Key(3)] public TaskId? Preemptor { get; init; }
 
     /// <summary>Caused by a drain. If the drain ends before the task has moved, the task stays.</summary>
-    [Key(4)] public bool Drains { get; init; }
+    [Key(4)] public bool IsDrain { get; init; }
 
-    /// <summary>Unknown if <see cref="Gentle"/>, and until all managers run version 0.5.</summary>
+    /// <summary>Unknown if <see cref="IsGraceful"/>, and until all managers run version 0.5.</summary>
     [Key(5)] public StopCause StoredCause { get; init; }
 
     public StopCause Cause => StoredCause == StopCause.Unknown ? ReleasedTexts.CauseOf(this) : StoredCause;
 
-    public bool IsRebalancing => Gentle && !Drains;
+    public bool IsRebalancing => IsGraceful && !IsDrain;
 }
 
 /// <summary>Why and when a replacement task may start.</summary>

@@ -3,20 +3,20 @@ namespace Orchestrator.Core.Model;
 /// <summary>The names of node and update states in the API, events and tables.</summary>
 public static class StateNames
 {
-    public static string Word(this NodeRole role) => role switch
+    public static string Name(this NodeRole role) => role switch
     {
         NodeRole.Worker => "worker",
         NodeRole.Manager => "manager",
     };
 
-    public static string Word(this Availability availability) => availability switch
+    public static string Name(this Availability availability) => availability switch
     {
         Availability.Active => "active",
         Availability.Pause => "pause",
         Availability.Drain => "drain",
     };
 
-    public static string Word(this NodeState state) => state switch
+    public static string Name(this NodeState state) => state switch
     {
         NodeState.Unknown => "unknown",
         NodeState.Down => "down",
@@ -24,7 +24,7 @@ public static class StateNames
         NodeState.Disconnected => "disconnected",
     };
 
-    public static string Word(this UpdateState state) => state switch
+    public static string Name(this UpdateState state) => state switch
     {
         UpdateState.Updating => "updating",
         UpdateState.Paused => "paused",

@@ -41,7 +41,7 @@ public enum TaskErrorKind
 }
 
 /// <summary>What keeps requests from failing during a new task's <see cref="Assignment.Trial"/> (probation).</summary>
-public enum TrialHolder
+public enum TrialKind
 {
     None = 0,
     Node = 1,

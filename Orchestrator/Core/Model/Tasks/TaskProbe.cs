@@ -22,8 +22,8 @@ public enum ProbeKind
 /// <param name="Target">
 /// the shell command, a URL with the host <c>localhost</c>, a port, a JSON array, or <c>PORT[/SERVICE]</c>
 /// </param>
-/// <param name="Times">has all timing fields set, and no test</param>
-public sealed record TaskProbe(ProbeKind Way, string Target, HealthCheck Times)
+/// <param name="Timing">has all timing fields set, and no test</param>
+public sealed record TaskProbe(ProbeKind Kind, string Target, HealthCheck Timing)
 {
     /// <summary>The headers of an HTTP probe, each as <c>Name: value</c>.</summary>
     public ImmutableArray<string> Headers { get; init; } = [];

@@ -32,7 +32,7 @@ public static class TaskStates
     public static bool HoldsResources(this TaskState state) => state is >= TaskState.Assigned and <= TaskState.Running;
 
     /// <summary>The state's name in the API and in tables.</summary>
-    public static string Word(this TaskState state) => state switch
+    public static string Name(this TaskState state) => state switch
     {
         TaskState.New => "new",
         TaskState.Pending => "pending",

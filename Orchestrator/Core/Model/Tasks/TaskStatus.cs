@@ -90,7 +90,7 @@ public sealed record TaskStatus
     }
 
     /// <summary>Read <see cref="Trial"/>.</summary>
-    [Key(15)] public TrialHolder StoredTrial
+    [Key(15)] public TrialKind StoredTrial
     {
         get => _rare.Trial;
         init => _rare = value == StoredTrial ? _rare : _rare with { Trial = value };
@@ -111,16 +111,16 @@ public sealed record TaskStatus
 
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? ReleasedTexts.DetailsOf(this);
 
-    public TrialHolder Trial => StoredTrial == TrialHolder.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
+    public TrialKind Trial => StoredTrial == TrialKind.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
 
     /// <summary>The task has run, but its node has not confirmed that it has passed its trial (probation).</summary>
-    public bool IsOnTrial => StoredTrial == TrialHolder.Standby;
+    public bool IsOnTrial => StoredTrial == TrialKind.Standby;
 
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
     public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
 
     /// <summary>The task may receive connections. A running task with an error is unready or about to stop.</summary>
-    public bool Serves => State == TaskState.Running && Error.Length == 0;
+    public bool IsServing => State == TaskState.Running && Error.Length == 0;
 
     /// <summary>Replaces the error together with its details.</summary>
     public TaskStatus WithError(string error, TaskError? details = null) =>
@@ -138,7 +138,7 @@ public sealed record TaskStatus
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
-        ImmutableArray<string> ImageVolumes, TaskError? Details = null, TrialHolder Trial = TrialHolder.None,
+        ImmutableArray<string> ImageVolumes, TaskError? Details = null, TrialKind Trial = TrialKind.None,
         DateTimeOffset? OutOfMemoryAt = null)
     {
         public static readonly RareFields None = new("", [], "", null, [], null, 0, []);

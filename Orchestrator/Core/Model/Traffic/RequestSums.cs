@@ -26,11 +26,11 @@ public static class RequestSums
         var (bounds, rank) = (RequestCounters.Bounds, buckets.Sum() * quantile);
         if (rank <= 0)
             return null;
-        for (var at = 0; at < Math.Min(bounds.Length, buckets.Count); rank -= buckets[at++])
+        for (var index = 0; index < Math.Min(bounds.Length, buckets.Count); rank -= buckets[index++])
         {
-            var lower = at == 0 ? 0 : bounds[at - 1];
-            if (rank <= buckets[at])
-                return lower + ((bounds[at] - lower) * rank / buckets[at]);
+            var lower = index == 0 ? 0 : bounds[index - 1];
+            if (rank <= buckets[index])
+                return lower + ((bounds[index] - lower) * rank / buckets[index]);
         }
         return bounds[^1];
     }
@@ -47,6 +47,6 @@ public static class RequestSums
     private static ImmutableArray<long> Combine(ImmutableArray<long> first, ImmutableArray<long> second, int sign) =>
     [
         .. Enumerable.Range(0, Math.Max(first.Length, second.Length))
-            .Select(at => Math.Max(0, first.ElementAtOrDefault(at) + (sign * second.ElementAtOrDefault(at)))),
+            .Select(index => Math.Max(0, first.ElementAtOrDefault(index) + (sign * second.ElementAtOrDefault(index)))),
     ];
 }

@@ -2,7 +2,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
 
-internal static class MountPaths
+public static class MountPaths
 {
     /// <returns>the normalized path of a bind mount, or of a volume that binds a directory; otherwise null</returns>
     public static string? HostPathOf(Mount mount)

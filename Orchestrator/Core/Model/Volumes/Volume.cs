@@ -83,7 +83,7 @@ public sealed record Volume : IStoreObject, INamespaced
     public string Namespace => EngineNames.NamespaceOf(Name);
 
     /// <summary>The name that users see.</summary>
-    public string PlainName => EngineNames.Plain(Name);
+    public string DisplayName => EngineNames.DisplayName(Name);
 
     /// <summary>Tasks may use it.</summary>
     public bool IsActive => !IsStale && Removal.Length == 0;
@@ -122,7 +122,7 @@ public sealed record VolumeInventory
     public bool Covers(string name) => CanList(name) && (Volumes.Length < MaxVolumes || Find(name) is not null);
 
     public static bool CanList(string? name) => name is { Length: > 0 }
-        && EngineNames.Plain(name).Length <= MaxNameLength
+        && EngineNames.DisplayName(name).Length <= MaxNameLength
         && EngineNames.NamespaceOf(name).Length <= Namespaces.MaxLength
         && !IsAnonymous(name);
 

@@ -34,5 +34,5 @@ public sealed record VolumeHold
 /// <summary>A stored operation whose row outlives its holds.</summary>
 public interface IVolumeOperation
 {
-    bool IsOver { get; }
+    bool IsFinished { get; }
 }

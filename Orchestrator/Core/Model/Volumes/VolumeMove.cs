@@ -61,7 +61,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 
     public string Namespace => Volumes.IsEmpty ? "" : EngineNames.NamespaceOf(Volumes[0]);
 
-    public bool IsOver => Phase >= VolumeMovePhase.Completed;
+    public bool IsFinished => Phase >= VolumeMovePhase.Completed;
 
     /// <summary>The source is still the current copy, and the move can be cancelled.</summary>
     public bool IsBeforeSwitch => Phase < VolumeMovePhase.Starting;

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record VolumeReference
 {
-    /// <inheritdoc cref="Volume.PlainName"/>
+    /// <inheritdoc cref="Volume.DisplayName"/>
     [Key(0)] public required string Name { get; init; }
 
     [Key(1)] public required string EngineName { get; init; }
@@ -20,7 +20,7 @@ public sealed record VolumeReference
 
     public static VolumeReference To(Volume volume) => new()
     {
-        Name = volume.PlainName, EngineName = volume.EngineName, Id = volume.IsLabelled ? volume.Id : "",
+        Name = volume.DisplayName, EngineName = volume.EngineName, Id = volume.IsLabelled ? volume.Id : "",
         Generation = volume.Generation,
     };
 

@@ -86,30 +86,30 @@ public sealed record NatsSettings
 [MessagePackObject]
 public sealed record HookProgress
 {
-    /// <summary>All events up to this cursor are processed, except the <see cref="Aside"/> ones.</summary>
-    [Key(0)] public EventPlace Done { get; init; } = EventPlace.Beginning;
+    /// <summary>All events up to this cursor are processed, except the <see cref="Deferred"/> ones.</summary>
+    [Key(0)] public EventCursor Cursor { get; init; } = EventCursor.Start;
 
     /// <summary>The delivery that blocks the queue because an attempt has failed; otherwise null.</summary>
-    [Key(1)] public HookDelivery? Stuck { get; init; }
+    [Key(1)] public HookDelivery? Blocking { get; init; }
 
     /// <summary>
     /// The first undelivered event of each object that no longer blocks other objects. The object's later events, up
-    /// to <see cref="Done"/>, are deferred with it.
+    /// to <see cref="Cursor"/>, are deferred with it.
     /// </summary>
-    [Key(2)] public ImmutableArray<HookDelivery> Aside { get; init; } = [];
+    [Key(2)] public ImmutableArray<HookDelivery> Deferred { get; init; } = [];
 
     /// <summary>The most recent finished deliveries, newest last.</summary>
-    [Key(3)] public ImmutableArray<HookDelivery> Past { get; init; } = [];
+    [Key(3)] public ImmutableArray<HookDelivery> History { get; init; } = [];
 
     /// <summary>The cursors of the events that a user wants delivered again.</summary>
-    [Key(4)] public ImmutableArray<EventPlace> Again { get; init; } = [];
+    [Key(4)] public ImmutableArray<EventCursor> Redeliveries { get; init; } = [];
 }
 
 /// <summary>The status of one event's delivery to a webhook.</summary>
 [MessagePackObject]
 public sealed record HookDelivery
 {
-    [Key(0)] public EventPlace Place { get; init; } = EventPlace.Beginning;
+    [Key(0)] public EventCursor Cursor { get; init; } = EventCursor.Start;
 
     /// <summary>The event type, such as <c>task.failed</c>.</summary>
     [Key(1)] public string Event { get; init; } = "";
@@ -122,14 +122,14 @@ public sealed record HookDelivery
 
     [Key(4)] public HookOutcome Outcome { get; init; }
 
-    [Key(5)] public int Tries { get; init; }
+    [Key(5)] public int Attempts { get; init; }
 
-    [Key(6)] public DateTimeOffset FirstTry { get; init; }
+    [Key(6)] public DateTimeOffset FirstAttempt { get; init; }
 
-    [Key(7)] public DateTimeOffset LastTry { get; init; }
+    [Key(7)] public DateTimeOffset LastAttempt { get; init; }
 
     /// <summary>Null if no retry is scheduled.</summary>
-    [Key(8)] public DateTimeOffset? NextTry { get; init; }
+    [Key(8)] public DateTimeOffset? NextAttempt { get; init; }
 
     /// <summary>The HTTP status of the last response; 0 if there was none.</summary>
     [Key(9)] public int Status { get; init; }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>The servers in the URL of a webhook for NATS.</summary>
-internal static class NatsAddress
+public static class NatsAddress
 {
     private const int DefaultPort = 4222;
 

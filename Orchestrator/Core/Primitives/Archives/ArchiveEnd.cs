@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Tunnels;
 namespace Orchestrator.Core.Primitives.Archives;
 
 /// <summary>Checks that a tar archive which is relayed without parsing has its end marker.</summary>
-internal sealed class ArchiveEnd
+public sealed class ArchiveEnd
 {
     private const int MarkerBytes = 1024;
     private const int MagicOffset = 257;

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Tunnels;
 namespace Orchestrator.Core.Primitives.Archives;
 
 /// <summary>Streams a file or a directory tree as a tar archive.</summary>
-internal sealed class ArchivePacker
+public sealed class ArchivePacker
 {
     private readonly string _path;
     private readonly bool _followsLink;

@@ -13,7 +13,7 @@ namespace Orchestrator.Core.Primitives.Archives;
 /// <param name="keepsOwners">also keeps the setuid and setgid bits, which are unsafe under another owner</param>
 /// <param name="warn">receives a line for each skipped entry</param>
 [SupportedOSPlatform("linux")]
-internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
+public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
 {
     private const UnixFileMode DefaultMode = DurableFile.OwnerOnlyDirectory | UnixFileMode.GroupRead
         | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
@@ -24,7 +24,7 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     private string _target = "";
 
     /// <summary>The destination's file type and path. A link to a file or to a missing path is resolved.</summary>
-    public static (string Path, PathKind Kind) Examine(string destination)
+    public static (string Path, PathKind Kind) Resolve(string destination)
     {
         var path = destination.TrimEnd('/') is { Length: > 0 } trimmed ? trimmed : "/";
         var kind = FileCalls.Stat(path, followsLink: true)?.Kind ?? PathKind.Missing;
@@ -43,7 +43,7 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         var isContents = source == CopyPlan.Contents;
         var isDirectory = isContents || first.EntryType == TarEntryType.Directory;
         // An earlier download may have created a link here. The kernel still follows one before a trailing slash.
-        var found = FileCalls.Stat(destination, followsLink: false)?.Kind ?? Examine(destination).Kind;
+        var found = FileCalls.Stat(destination, followsLink: false)?.Kind ?? Resolve(destination).Kind;
         if (found == PathKind.Link && Path.GetDirectoryName(Path.GetFullPath(destination)) == "/dev")
             found = PathKind.Special; // root must not replace /dev/stdout
         if (found == PathKind.Link && isDirectory)

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-internal enum PathKind
+public enum PathKind
 {
     Missing,
     File,
@@ -16,7 +16,7 @@ internal enum PathKind
 /// <summary>The destination of a copy, by the rules of <c>docker cp</c>.</summary>
 /// <param name="Directory">the destination directory; the copy fails if it does not exist</param>
 /// <param name="Name">the name of the copy in that directory, or <see cref="Contents"/></param>
-internal sealed record CopyPlan(string Directory, string Name)
+public sealed record CopyPlan(string Directory, string Name)
 {
     /// <summary>As a source's name: the entries of the directory are copied, not the directory itself.</summary>
     public const string Contents = ".";

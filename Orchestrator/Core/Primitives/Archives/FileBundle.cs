@@ -4,7 +4,7 @@ using System.Text;
 namespace Orchestrator.Core.Primitives.Archives;
 
 /// <summary>The numeric values are persisted and must not change.</summary>
-internal enum BundleKind : byte
+public enum BundleKind : byte
 {
     Folder = 1,
     Regular = 2,
@@ -13,7 +13,7 @@ internal enum BundleKind : byte
 
 /// <param name="Name">relative to the root, whose name is empty</param>
 /// <param name="Content">a file's bytes, or a link's target</param>
-internal sealed record BundleEntry(string Name, BundleKind Kind, UnixFileMode Mode, byte[] Content)
+public sealed record BundleEntry(string Name, BundleKind Kind, UnixFileMode Mode, byte[] Content)
 {
     public string Parent => Name[..Math.Max(Name.LastIndexOf('/'), 0)];
 }
@@ -22,7 +22,7 @@ internal sealed record BundleEntry(string Name, BundleKind Kind, UnixFileMode Mo
 /// A file or a small folder as the data of a secret. Unlike a tar archive it has no times or owners, so that every
 /// checkout of the same files gives the same bytes.
 /// </summary>
-internal static class FileBundle
+public static class FileBundle
 {
     public const int MaxEntries = 2000;
 

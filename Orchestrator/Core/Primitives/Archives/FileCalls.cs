@@ -5,7 +5,7 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-internal sealed record FileStat(PathKind Kind, UnixFileMode Mode, int User, int Group, DateTimeOffset Modified)
+public sealed record FileStat(PathKind Kind, UnixFileMode Mode, int User, int Group, DateTimeOffset Modified)
 {
     /// <summary>Device and inode; null unless the file has several hard links.</summary>
     public (ulong Device, ulong Inode)? SharedInode { get; init; }
@@ -13,7 +13,7 @@ internal sealed record FileStat(PathKind Kind, UnixFileMode Mode, int User, int 
 
 /// <summary>File system calls relative to an open directory, which .NET lacks. They follow no symbolic link.</summary>
 [SupportedOSPlatform("linux")]
-internal static class FileCalls
+public static class FileCalls
 {
     private const int CreateNew = LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL;
 

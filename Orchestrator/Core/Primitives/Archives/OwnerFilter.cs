@@ -5,7 +5,7 @@ namespace Orchestrator.Core.Primitives.Archives;
 
 /// <summary>Rewrites the owners in a streamed GNU tar archive. A tar writer would buffer each of its files.</summary>
 /// <param name="ownerOf">returns the owner for an entry's name; null leaves the entry unchanged</param>
-internal sealed class OwnerFilter(Func<string, (uint User, uint Group)?> ownerOf)
+public sealed class OwnerFilter(Func<string, (uint User, uint Group)?> ownerOf)
 {
     private const int Block = 512;
     private const int MaxNameBytes = 4096;
@@ -27,14 +27,14 @@ internal sealed class OwnerFilter(Func<string, (uint User, uint Group)?> ownerOf
     private bool _isInLongName;
 
     /// <returns>the blocks that this data completes</returns>
-    public ReadOnlyMemory<byte> Pass(ReadOnlySpan<byte> data)
+    public ReadOnlyMemory<byte> Transform(ReadOnlySpan<byte> data)
     {
         byte[] all = [.. _incomplete, .. data];
         var length = all.Length - (all.Length % Block);
         _incomplete = all[length..];
-        for (var at = 0; at < length; at += Block)
+        for (var offset = 0; offset < length; offset += Block)
         {
-            var block = all.AsSpan(at, Block);
+            var block = all.AsSpan(offset, Block);
             if (_contentBlocks == 0)
             {
                 RewriteHeader(block);

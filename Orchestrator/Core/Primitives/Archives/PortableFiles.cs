@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Orchestrator.Core.Primitives.Archives;
 
 /// <summary>Reads files with <see cref="FileCalls"/> on Linux, and with .NET's own methods on macOS.</summary>
-internal static class PortableFiles
+public static class PortableFiles
 {
     /// <returns>null when there is no such file</returns>
     public static FileStat? Stat(string path, bool followsLink) =>

@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Primitives.Collections;
 /// Diffs a map against one derived from it, by merging their keys in order. Shared B+ tree pages are skipped, so the
 /// cost is proportional to the changes. Values are compared by reference.
 /// </summary>
-internal static class MapDifference
+public static class MapDifference
 {
     /// <summary>The keys whose values differ, in order.</summary>
     public static IEnumerable<MapChange<T>> Between<T>(SortedMap<T> before, SortedMap<T> after) where T : class
@@ -111,4 +111,4 @@ internal static class MapDifference
 }
 
 /// <summary>A key whose value has changed. Null means absent.</summary>
-internal readonly record struct MapChange<T>(string Key, T? Before, T? After) where T : class;
+public readonly record struct MapChange<T>(string Key, T? Before, T? After) where T : class;

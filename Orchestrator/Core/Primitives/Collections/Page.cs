@@ -3,10 +3,10 @@ namespace Orchestrator.Core.Primitives.Collections;
 internal static class PageSize
 {
     /// <summary>The maximum slots per page: a search reads few cache lines, and a copy is cheap.</summary>
-    public const int Most = 16;
+    public const int MaxSlots = 16;
 
     /// <summary>A page with fewer slots is merged with its neighbour when both fit into one.</summary>
-    public const int MinSlots = Most / 4;
+    public const int MinSlots = MaxSlots / 4;
 }
 
 /// <summary>One page of a B+ tree: a leaf with values or a branch with pages.</summary>

@@ -13,9 +13,9 @@ internal struct Slots<TValue>(int capacity)
 
     public int Count { get; private set; }
 
-    public readonly ref readonly SortKey KeyAt(int at) => ref _keys[at];
+    public readonly ref readonly SortKey KeyAt(int index) => ref _keys[index];
 
-    public readonly ref TValue ValueAt(int at) => ref _values[at].Value;
+    public readonly ref TValue ValueAt(int index) => ref _values[index].Value;
 
     /// <summary>The key's index, or the bitwise complement of its insertion point.</summary>
     public readonly int Find(in SortKey key)
@@ -46,7 +46,7 @@ internal struct Slots<TValue>(int capacity)
     /// <summary>The original must not change afterwards. One insertion needs no second copy of the values.</summary>
     public readonly Slots<TValue> Copy() => this with
     {
-        _values = CopyValues(Math.Min(Count + 1, PageSize.Most)), _sharesKeys = true,
+        _values = CopyValues(Math.Min(Count + 1, PageSize.MaxSlots)), _sharesKeys = true,
     };
 
     public void SetFirstKey(in SortKey key)
@@ -55,45 +55,45 @@ internal struct Slots<TValue>(int capacity)
         _keys[0] = key;
     }
 
-    public void Insert(int at, in SortKey key, TValue value)
+    public void Insert(int index, in SortKey key, TValue value)
     {
         Reserve(Count + 1);
-        _keys.AsSpan(at..Count).CopyTo(_keys.AsSpan(at + 1));
-        _values.AsSpan(at..Count).CopyTo(_values.AsSpan(at + 1));
-        (_keys[at], _values[at].Value) = (key, value);
+        _keys.AsSpan(index..Count).CopyTo(_keys.AsSpan(index + 1));
+        _values.AsSpan(index..Count).CopyTo(_values.AsSpan(index + 1));
+        (_keys[index], _values[index].Value) = (key, value);
         Count++;
     }
 
-    public void RemoveAt(int at)
+    public void RemoveAt(int index)
     {
         Reserve(Count);
-        _keys.AsSpan((at + 1)..Count).CopyTo(_keys.AsSpan(at));
-        _values.AsSpan((at + 1)..Count).CopyTo(_values.AsSpan(at));
+        _keys.AsSpan((index + 1)..Count).CopyTo(_keys.AsSpan(index));
+        _values.AsSpan((index + 1)..Count).CopyTo(_values.AsSpan(index));
         Count--;
         (_keys[Count], _values[Count]) = (default, default);
     }
 
     /// <summary>Removes the slots from that index to the end, and returns them.</summary>
-    public Slots<TValue> CutAt(int at)
+    public Slots<TValue> SplitAt(int index)
     {
-        var second = Slice(at, Count - at);
-        if (at < Count)
-            this = Slice(0, at);
+        var second = Slice(index, Count - index);
+        if (index < Count)
+            this = Slice(0, index);
         return second;
     }
 
-    public void Append(in Slots<TValue> more)
+    public void Append(in Slots<TValue> other)
     {
-        Reserve(Count + more.Count);
-        Array.Copy(more._keys, 0, _keys, Count, more.Count);
-        Array.Copy(more._values, 0, _values, Count, more.Count);
-        Count += more.Count;
+        Reserve(Count + other.Count);
+        Array.Copy(other._keys, 0, _keys, Count, other.Count);
+        Array.Copy(other._values, 0, _values, Count, other.Count);
+        Count += other.Count;
     }
 
     private readonly Slots<TValue> Slice(int from, int count)
     {
         // An empty slice is the new page after an append. Further keys in ascending order will fill it.
-        var slice = new Slots<TValue>(count == 0 ? PageSize.Most : count + 1) { Count = count };
+        var slice = new Slots<TValue>(count == 0 ? PageSize.MaxSlots : count + 1) { Count = count };
         Array.Copy(_keys, from, slice._keys, 0, count);
         Array.Copy(_values, from, slice._values, 0, count);
         return slice;
@@ -104,7 +104,7 @@ internal struct Slots<TValue>(int capacity)
     {
         if (!_sharesKeys && count <= _keys.Length)
             return;
-        var keys = new SortKey[_sharesKeys ? count : Math.Clamp(2 * Count, count, PageSize.Most)];
+        var keys = new SortKey[_sharesKeys ? count : Math.Clamp(2 * Count, count, PageSize.MaxSlots)];
         _keys.AsSpan(0, Count).CopyTo(keys);
         if (_values.Length < keys.Length)
             _values = CopyValues(keys.Length);

@@ -95,11 +95,11 @@ public sealed class SortedMapBuilder<T>
         if (page is Branch<T> shared)
         {
             var branch = Writable(shared);
-            var at = branch.SlotFor(key);
-            if (at == 0 && key.IsBefore(branch.Slots.KeyAt(0)))
+            var slot = branch.SlotFor(key);
+            if (slot == 0 && key.IsBefore(branch.Slots.KeyAt(0)))
                 branch.Slots.SetFirstKey(key);
-            branch.Slots.ValueAt(at) = InsertInto(branch.Slots.ValueAt(at), key, value, out var split);
-            if (split is not null && Insert(ref branch.Slots, at + 1, SeparatorOf(split), split) is { } pages)
+            branch.Slots.ValueAt(slot) = InsertInto(branch.Slots.ValueAt(slot), key, value, out var split);
+            if (split is not null && Insert(ref branch.Slots, slot + 1, SeparatorOf(split), split) is { } pages)
                 sibling = new Branch<T>(_owner!, pages);
             return branch;
         }
@@ -117,19 +117,19 @@ public sealed class SortedMapBuilder<T>
     }
 
     /// <returns>the right part if the page was split; appending keeps the left page full</returns>
-    private static Slots<TValue>? Insert<TValue>(ref Slots<TValue> slots, int at, in SortKey key, TValue value)
+    private static Slots<TValue>? Insert<TValue>(ref Slots<TValue> slots, int slot, in SortKey key, TValue value)
     {
-        if (slots.Count < PageSize.Most)
+        if (slots.Count < PageSize.MaxSlots)
         {
-            slots.Insert(at, key, value);
+            slots.Insert(slot, key, value);
             return null;
         }
-        var half = at == slots.Count ? at : slots.Count / 2;
-        var sibling = slots.CutAt(half);
-        if (at >= half)
-            sibling.Insert(at - half, key, value);
+        var half = slot == slots.Count ? slot : slots.Count / 2;
+        var sibling = slots.SplitAt(half);
+        if (slot >= half)
+            sibling.Insert(slot - half, key, value);
         else
-            slots.Insert(at, key, value);
+            slots.Insert(slot, key, value);
         return sibling;
     }
 
@@ -142,24 +142,24 @@ public sealed class SortedMapBuilder<T>
             return leaf;
         }
         var branch = Writable((Branch<T>)page);
-        var at = branch.SlotFor(key);
-        var child = RemoveFrom(branch.Slots.ValueAt(at), key);
-        branch.Slots.ValueAt(at) = child;
+        var slot = branch.SlotFor(key);
+        var child = RemoveFrom(branch.Slots.ValueAt(slot), key);
+        branch.Slots.ValueAt(slot) = child;
         if (child.Count == 0)
-            branch.Slots.RemoveAt(at);
+            branch.Slots.RemoveAt(slot);
         else if (child.Count < PageSize.MinSlots)
-            Merge(branch, at > 0 ? at - 1 : at);
+            Merge(branch, slot > 0 ? slot - 1 : slot);
         return branch;
     }
 
     /// <summary>Merges a page with the next one if both fit into one.</summary>
-    private void Merge(Branch<T> parent, int at)
+    private void Merge(Branch<T> parent, int slot)
     {
-        if (at + 1 >= parent.Count)
+        if (slot + 1 >= parent.Count)
             return;
-        ref var left = ref parent.Slots.ValueAt(at);
-        var right = parent.Slots.ValueAt(at + 1);
-        if (left.Count + right.Count > PageSize.Most)
+        ref var left = ref parent.Slots.ValueAt(slot);
+        var right = parent.Slots.ValueAt(slot + 1);
+        if (left.Count + right.Count > PageSize.MaxSlots)
             return;
         if (left is Leaf<T> leaf)
         {
@@ -173,7 +173,7 @@ public sealed class SortedMapBuilder<T>
             joined.Slots.Append(((Branch<T>)right).Slots);
             left = joined;
         }
-        parent.Slots.RemoveAt(at + 1);
+        parent.Slots.RemoveAt(slot + 1);
     }
 
     private static SortKey SeparatorOf(Page<T> page) => page switch

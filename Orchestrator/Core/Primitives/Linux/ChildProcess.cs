@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 /// A child process that owns its pipes, because <see cref="Process"/> leaves used pipes to the garbage collector.
 /// Disposal closes them, but does not kill the child. A stream that is not redirected is empty.
 /// </summary>
-internal sealed class ChildProcess : IDisposable
+public sealed class ChildProcess : IDisposable
 {
     public const string DefaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Core.Primitives.Linux;
 
-internal static class Errno
+public static class Errno
 {
     public const int ENOENT = 2, ESRCH = 3, EINTR = 4, ENXIO = 6, EEXIST = 17, ENOTDIR = 20, ENOSPC = 28;
     public const int ENODATA = 61, EOPNOTSUPP = 95, EADDRINUSE = 98, EDQUOT = 122;

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Primitives.Linux;
 
-internal static class FileSystems
+public static class FileSystems
 {
     /// <summary>A path that does not exist yet has the file system of its nearest parent.</summary>
     public static bool IsShared(string path)

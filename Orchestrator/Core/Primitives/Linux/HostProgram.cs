@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 
 /// <summary>Starts a third-party program of the host, such as restic or lego, that cannot outlive the daemon.</summary>
 [SupportedOSPlatform("linux")]
-internal static class HostProgram
+public static class HostProgram
 {
     /// <summary>The exit code if the program is not installed.</summary>
     public const int NotFound = 127;

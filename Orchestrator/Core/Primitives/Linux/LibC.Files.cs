@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 #pragma warning disable IDE1006 // The names are those of the manual pages.
 
 // Files and mounts. A name that need not be UTF-8 is passed as bytes, which must end with a zero.
-internal static partial class LibC
+public static partial class LibC
 {
     public const int O_RDONLY = 0, O_WRONLY = 1, O_RDWR = 2, O_CREAT = 0x40, O_EXCL = 0x80, O_NOCTTY = 0x100;
     public const int O_NONBLOCK = 0x800, O_NOATIME = 0x40000, O_CLOEXEC = 0x80000, O_PATH = 0x200000;

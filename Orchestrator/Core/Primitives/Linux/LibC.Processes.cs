@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 #pragma warning disable IDE1006 // The names are those of the manual pages.
 
 // Processes, signals, users and namespaces.
-internal static partial class LibC
+public static partial class LibC
 {
     public const int SIGHUP = 1, SIGINT = 2, SIGKILL = 9, SIGTERM = 15, SIGCONT = 18;
     public const nint SIG_DFL = 0, SIG_IGN = 1;
@@ -54,7 +54,7 @@ internal static partial class LibC
     public static partial int unshare(int kinds);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int setns(SafeFileHandle space, int kind);
+    public static partial int setns(SafeFileHandle ns, int kind);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int chroot(string path);

@@ -12,7 +12,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 /// changes <see cref="Errno.Last"/>. Both architectures pass variadic integers and pointers like fixed ones.
 /// </summary>
 [SupportedOSPlatform("linux")]
-internal static partial class LibC
+public static partial class LibC
 {
     public const int LOCK_EX = 2, LOCK_NB = 4, LOCK_UN = 8;
     public const int F_GETFD = 1, FD_CLOEXEC = 1;

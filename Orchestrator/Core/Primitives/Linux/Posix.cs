@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 /// The calls of the C library that macOS shares with Linux, so the client may use them. None may be variadic, because
 /// macOS on arm64 passes such arguments differently.
 /// </summary>
-internal static partial class Posix
+public static partial class Posix
 {
     public const short POLLIN = 1, POLLOUT = 4;
 

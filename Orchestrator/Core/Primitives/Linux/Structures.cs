@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 
 /// <summary><c>struct statx</c>, which has the same layout on all architectures.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 256)]
-internal readonly struct Statx
+public readonly struct Statx
 {
     [FieldOffset(0)] public readonly uint Mask;
     [FieldOffset(16)] public readonly uint Links;
@@ -26,7 +26,7 @@ internal readonly struct Statx
 }
 
 [StructLayout(LayoutKind.Explicit, Size = 16)]
-internal readonly struct StatxTime
+public readonly struct StatxTime
 {
     [FieldOffset(0)] public readonly long Seconds;
     [FieldOffset(8)] public readonly uint Nanoseconds;
@@ -34,7 +34,7 @@ internal readonly struct StatxTime
 
 /// <summary><c>struct statvfs</c> on 64-bit systems, with space to spare.</summary>
 [StructLayout(LayoutKind.Explicit, Size = 256)]
-internal readonly struct StatVfs
+public readonly struct StatVfs
 {
     [FieldOffset(8)] public readonly long BlockBytes;
     [FieldOffset(16)] public readonly long Blocks;
@@ -45,7 +45,7 @@ internal readonly struct StatVfs
 }
 
 [StructLayout(LayoutKind.Sequential)]
-internal struct PollFd
+public struct PollFd
 {
     public int Fd;
     public short Events;

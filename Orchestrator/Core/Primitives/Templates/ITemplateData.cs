@@ -2,7 +2,7 @@ namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>The values and functions that a template is evaluated with.</summary>
 /// <typeparam name="T">the representation of a value</typeparam>
-internal interface ITemplateData<T>
+public interface ITemplateData<T>
 {
     /// <summary>The value of <c>$</c>, and the initial value of the dot.</summary>
     T Root { get; }

@@ -4,7 +4,7 @@ using System.Text;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>Executes a parsed template. An instance holds the state of one execution.</summary>
-internal sealed class TemplateEvaluator<T>(ITemplateData<T> data)
+public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
 {
     private readonly StringBuilder _output = new();
     private readonly Dictionary<string, T> _variables = new(StringComparer.Ordinal) { [""] = data.Root };

@@ -15,11 +15,11 @@ public enum TemplateTokenKind
 /// <summary>A token inside an action.</summary>
 /// <param name="Text">without the dot of a field, the dollar of a variable or the quotes of a string</param>
 /// <param name="Position">in the whole template, from 0</param>
-/// <param name="Spaced">the token is preceded by white space</param>
-public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text, int Position, bool Spaced)
+/// <param name="FollowsSpace">the token is preceded by white space</param>
+public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text, int Position, bool FollowsSpace)
 {
     /// <summary>The text including its dot or dollar sign.</summary>
-    public string Written => Kind switch
+    public string SourceText => Kind switch
     {
         TemplateTokenKind.Field => "." + Text,
         TemplateTokenKind.Variable => "$" + Text,
@@ -165,11 +165,11 @@ public sealed class TemplateLexer
 
     private static bool IsNamePart(char c) => c == '_' || char.IsLetterOrDigit(c);
 
-    private bool Accept(string wanted)
+    private bool Accept(string expected)
     {
-        if (string.CompareOrdinal(_text, _position, wanted, 0, wanted.Length) != 0)
+        if (string.CompareOrdinal(_text, _position, expected, 0, expected.Length) != 0)
             return false;
-        _position += wanted.Length;
+        _position += expected.Length;
         return true;
     }
 

@@ -1,22 +1,22 @@
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <param name="Position">index of its first character in the template, from 0</param>
-internal abstract record TemplateNode(int Position);
+public abstract record TemplateNode(int Position);
 
 /// <summary>Text outside actions, or a literal.</summary>
 /// <param name="Value">a string, a bool or a decimal</param>
-internal sealed record ConstantNode(object Value, int Position) : TemplateNode(Position);
+public sealed record ConstantNode(object Value, int Position) : TemplateNode(Position);
 
 /// <param name="Name">without the dollar sign, so it is empty for <c>$</c></param>
 internal sealed record VariableNode(string Name, int Position) : TemplateNode(Position);
 
 /// <summary><c>.A.B</c>, <c>$x.A.B</c> or <c>(…).A.B</c>.</summary>
 /// <param name="Target">null for the dot</param>
-internal sealed record FieldNode(TemplateNode? Target, ImmutableArray<string> Path, int Position)
+public sealed record FieldNode(TemplateNode? Target, ImmutableArray<string> Path, int Position)
     : TemplateNode(Position);
 
 /// <summary><c>name a b</c>. In a pipeline, the value on the left is the last argument.</summary>
-internal sealed record CallNode(string Function, ImmutableArray<TemplateNode> Arguments, int Position)
+public sealed record CallNode(string Function, ImmutableArray<TemplateNode> Arguments, int Position)
     : TemplateNode(Position);
 
 /// <summary><c>{{if x}}…{{else}}…{{end}}</c>, or a <c>range</c> or <c>with</c> block.</summary>

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
-internal sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
+public sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
 {
     private readonly ImmutableArray<TemplatePiece> _pieces = TemplateLexer.Split(source, isPortable);
     private int _nextPiece;
@@ -182,7 +182,7 @@ internal sealed class TemplateParser(string source, bool isPortable, Action<Temp
     /// <summary>Appends the fields that follow without white space.</summary>
     private ImmutableArray<string> ParsePath(List<string> path)
     {
-        while (Next is { Kind: TemplateTokenKind.Field, Spaced: false } field && IsPathPart(field.Text))
+        while (Next is { Kind: TemplateTokenKind.Field, FollowsSpace: false } field && IsPathPart(field.Text))
             path.Add(Take().Text);
         return [.. path];
     }
@@ -207,5 +207,5 @@ internal sealed class TemplateParser(string source, bool isPortable, Action<Temp
     }
 
     private TemplateException Unexpected() =>
-        new(Next is { } token ? $"\"{token.Written}\" is not expected here" : "a value is missing here", Position);
+        new(Next is { } token ? $"\"{token.SourceText}\" is not expected here" : "a value is missing here", Position);
 }

@@ -2,7 +2,7 @@ namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>The data of a channel as a blocking stream, for code on a <see cref="DedicatedThread"/>.</summary>
 /// <param name="warn">receives the text of standard error frames</param>
-internal sealed class ChannelStream(TaskChannel channel, Action<string> warn, CancellationToken ct) : ForwardStream
+public sealed class ChannelStream(TaskChannel channel, Action<string> warn, CancellationToken ct) : ForwardStream
 {
     private readonly byte[] _unsent = new byte[TaskFrame.MaxPayloadBytes];
     private int _unsentBytes;

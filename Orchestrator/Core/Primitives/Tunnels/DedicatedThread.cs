@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>Runs work that blocks, or that changes its thread's namespaces, on a thread that ends with it.</summary>
-internal static class DedicatedThread
+public static class DedicatedThread
 {
     private const TaskCreationOptions Options =
         TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously;

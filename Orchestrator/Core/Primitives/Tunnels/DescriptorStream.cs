@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Primitives.Tunnels;
 /// Blocking reads and writes on a file descriptor, which stays open. The console's streams are no substitute: they
 /// edit the lines of a terminal, and ignore a closed pipe.
 /// </summary>
-internal sealed class DescriptorStream(int descriptor) : ForwardStream
+public sealed class DescriptorStream(int descriptor) : ForwardStream
 {
     /// <summary>The <see cref="Exception.HResult"/> of a write to a pipe without a reader.</summary>
     public const int BrokenPipe = 32;

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Primitives.Tunnels;
 
-internal static class LocalTerminal
+public static class LocalTerminal
 {
     private const nuint GetWindowSize = 0x5413;
     private const int ApplyNow = 0;

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>A listening TCP socket whose connections are relayed to channels.</summary>
-internal sealed class PortListener : IDisposable
+public sealed class PortListener : IDisposable
 {
     private readonly Socket _socket;
 

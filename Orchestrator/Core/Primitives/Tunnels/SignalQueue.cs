@@ -4,7 +4,7 @@ using System.Threading.Channels;
 namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>Queues signals of this process, by their Linux numbers, instead of their default actions.</summary>
-internal sealed class SignalQueue : IDisposable
+public sealed class SignalQueue : IDisposable
 {
     public const int Interrupt = 2;
     public const int WindowChange = 28;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>Joins a TCP connection to a channel, with half-close in both directions.</summary>
-internal static class SocketRelay
+public static class SocketRelay
 {
     /// <summary>Completes when both directions have ended. After a failure, closing the socket resets it.</summary>
     /// <exception cref="IOException">either side was reset</exception>

@@ -13,7 +13,7 @@ namespace Orchestrator.Core.Primitives.Tunnels;
 /// Flow control uses credit: a sender has at most <see cref="WindowBytes"/> of unconsumed frames outstanding, so both
 /// ends can always read their transport. Signals and a lost connection are therefore noticed even behind unread input.
 /// </remarks>
-internal sealed class TaskChannel : IAsyncDisposable
+public sealed class TaskChannel : IAsyncDisposable
 {
     public const int WindowBytes = 1024 * 1024;
 

@@ -4,7 +4,7 @@ using System.Text;
 namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>A frame's first byte. Kinds up to <see cref="Error"/> are ordered and use flow-control credit.</summary>
-internal enum TaskFrameKind : byte
+public enum TaskFrameKind : byte
 {
     /// <summary>Standard input, standard output, part of an archive or of a TCP stream.</summary>
     Data = 0,
@@ -34,7 +34,7 @@ internal enum TaskFrameKind : byte
     Signal = 8,
 }
 
-internal enum TaskFailure : byte
+public enum TaskFailure : byte
 {
     Failed = 0,
     NotFound = 1,
@@ -42,7 +42,7 @@ internal enum TaskFailure : byte
 }
 
 /// <summary>On the wire: the kind, the payload's length in four bytes, the payload. Numbers are big-endian.</summary>
-internal readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte> Payload)
+public readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte> Payload)
 {
     public const int HeaderBytes = 5;
 
@@ -95,7 +95,7 @@ internal readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byt
 }
 
 /// <summary>A failure that travels as a frame of the kind <see cref="TaskFrameKind.Error"/>.</summary>
-internal sealed class TaskAccessException(TaskFailure failure, string message) : IOException(message)
+public sealed class TaskAccessException(TaskFailure failure, string message) : IOException(message)
 {
     public TaskFailure Failure => failure;
 }

@@ -44,7 +44,7 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
         var addresses = Read("Addresses", request.Addresses, Address);
         var registries = Read("AllowedRegistries", request.AllowedRegistries, ImagePolicy.Normalize);
         await AccessSetup.EnsureAsync(manager, "access settings", http.RequestAborted);
-        await manager.UntilAcceptedAsync(state => [Change.Update(state.Access! with
+        await manager.CommitAsync(state => [Change.Update(state.Access! with
         {
             Addresses = addresses ?? state.Access.Addresses,
             AllowedRegistries = registries ?? state.Access.AllowedRegistries,
@@ -57,7 +57,7 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var fresh = ApiAuthority.Create(manager.Time.GetUtcNow());
-        await manager.UntilAcceptedAsync(state => state.Access is { } old
+        await manager.CommitAsync(state => state.Access is { } old
             ? [Change.Update(old with
             {
                 CaCertificate = fresh.CaCertificate, CaKey = fresh.CaKey, SigningKey = fresh.SigningKey,

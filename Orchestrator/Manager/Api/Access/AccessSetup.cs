@@ -13,7 +13,7 @@ internal static class AccessSetup
     public static Task EnsureAsync(ManagerContext manager, string feature, CancellationToken ct)
     {
         ClusterLevel.Require(manager, Formats.Teams, feature);
-        return manager.UntilAcceptedAsync(
+        return manager.CommitAsync(
             state => state.Access is null ? [Change.Create(ApiAuthority.Create(manager.Time.GetUtcNow()))] : [], ct);
     }
 

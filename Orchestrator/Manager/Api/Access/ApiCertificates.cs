@@ -22,7 +22,7 @@ internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
     /// <param name="local">the address that the client has connected to</param>
     public SslServerAuthenticationOptions For(EndPoint? local) => new()
     {
-        ServerCertificateContext = ContextFor(ClientAddress.Plain(((IPEndPoint)local!).Address)),
+        ServerCertificateContext = ContextFor(ClientAddress.Unmap(((IPEndPoint)local!).Address)),
         AllowRenegotiation = false,
         // Requested but optional. The handshake proves possession of the key; authentication looks up the digest.
         ClientCertificateRequired = true,

@@ -24,10 +24,10 @@ internal static class AppliedObjectAdmission
             else if (kind == "ResourceQuota")
                 Require(new Permission(Verb.Update, "namespace"), Namespaces.All);
 
-            void Require(Permission permission, string space)
+            void Require(Permission permission, string ns)
             {
-                if (!caller.Has(permission, space))
-                    throw ApiException.Forbidden($"{caller.Lacks(permission, space)}: needed to apply a {kind}");
+                if (!caller.Has(permission, ns))
+                    throw ApiException.Forbidden($"{caller.DenialMessage(permission, ns)}: needed to apply a {kind}");
             }
         }
     }

@@ -10,9 +10,9 @@ internal static class AuthorRestrictions
     private static readonly Permission Mounts = new(Verb.Use, HostNeeds.Mount);
     private static readonly Permission Processes = new(Verb.Use, HostNeeds.ProcessRuntime);
 
-    public static HostRestrictions Of(Caller caller, string space) =>
-        (caller.Has(Mounts, space) ? 0 : HostRestrictions.NoHostVolumes)
-        | (caller.Has(Processes, space) ? 0 : HostRestrictions.NoProcessRuntime);
+    public static HostRestrictions Of(Caller caller, string ns) =>
+        (caller.Has(Mounts, ns) ? 0 : HostRestrictions.NoHostVolumes)
+        | (caller.Has(Processes, ns) ? 0 : HostRestrictions.NoProcessRuntime);
 
     /// <summary>
     /// Restrictions outlast a change by an administrator, because the tasks still run what the restricted author chose.

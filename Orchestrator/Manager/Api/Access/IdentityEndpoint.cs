@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Access;
 internal sealed class IdentityEndpoint(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes) =>
-        routes.MapGet("/swarmnet/v1/whoami", DescribeAsync).AnswersAlways().Requires(Verb.Read, "identity");
+        routes.MapGet("/swarmnet/v1/whoami", DescribeAsync).SkipsReadBarrier().Requires(Verb.Read, "identity");
 
     private async Task DescribeAsync(HttpContext http)
     {
@@ -21,9 +21,9 @@ internal sealed class IdentityEndpoint(ApiContext context)
         {
             var permission = new Permission(Verb.Read, "user");
             if (!caller.Has(permission))
-                throw ApiException.Forbidden(caller.Lacks(permission));
+                throw ApiException.Forbidden(caller.DenialMessage(permission));
             var manager = context.RequireManager(http);
-            await FreshnessGate.ConfirmAsync(manager, http.RequestAborted);
+            await ReadBarrierMiddleware.RunBarrierAsync(manager, http.RequestAborted);
             var user = UserEndpoints.Find(manager.State, name);
             principal = new Principal(user.Name, user.Bindings, default);
             (caller, expiresAt) = (principal.ToCaller(manager.State, NamespacePrefix.Selected(http)), null);

@@ -23,7 +23,7 @@ internal sealed class LoginLimiter
     /// <exception cref="ApiException">the address has failed too often</exception>
     public void Charge(HttpContext http, TimeProvider time)
     {
-        var client = ClientAddress.Group(http.Connection.RemoteIpAddress ?? IPAddress.None);
+        var client = ClientAddress.LimitKey(http.Connection.RemoteIpAddress ?? IPAddress.None);
         lock (_lock)
         {
             if (_buckets.Count >= MaxAddresses)

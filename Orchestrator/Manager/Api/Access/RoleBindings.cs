@@ -43,7 +43,7 @@ internal static class RoleBindings
         {
             if (FindRole(state, binding.Role) is null)
                 throw ApiException.Bad($"role {binding.Role} does not exist: see swarmnet role ls");
-            RequireHeld(caller, state, [binding], $"it is part of the role {binding}");
+            RequireCallerHas(caller, state, [binding], $"it is part of the role {binding}");
             if (state.All(StoredKinds.Roles).TryGetValue(binding.Role, out var role))
                 required.Add(Change.Require(role));
             if (binding.Namespace is not (Namespaces.All or Namespaces.Default))
@@ -56,17 +56,17 @@ internal static class RoleBindings
 
     /// <summary>Prevents privilege escalation: a caller can grant, use or revoke only permissions it has.</summary>
     /// <param name="reason">why the caller needs these permissions, for the error message</param>
-    public static void RequireHeld(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings, string reason)
+    public static void RequireCallerHas(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings, string reason)
     {
         foreach (var grant in GrantsOf(state, bindings))
-            RequireHeld(caller, grant, reason);
+            RequireCallerHas(caller, grant, reason);
     }
 
-    /// <inheritdoc cref="RequireHeld(Caller, StateSnapshot, IEnumerable{RoleBinding}, string)"/>
-    public static void RequireHeld(Caller caller, Grant grant, string reason)
+    /// <inheritdoc cref="RequireCallerHas(Caller, StateSnapshot, IEnumerable{RoleBinding}, string)"/>
+    public static void RequireCallerHas(Caller caller, Grant grant, string reason)
     {
         if (caller.FirstMissingPermission(grant) is { } missing)
-            throw ApiException.Forbidden($"{caller.Lacks(missing, grant.Namespace)}: {reason}");
+            throw ApiException.Forbidden($"{caller.DenialMessage(missing, grant.Namespace)}: {reason}");
     }
 
     private static RoleBinding Parse(string text, string ns)

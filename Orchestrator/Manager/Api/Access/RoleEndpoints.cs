@@ -50,7 +50,7 @@ internal sealed class RoleEndpoints(ApiContext context)
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a role's name has {Namespaces.Rule}");
         var role = new CustomRole { Name = request.Name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             if (RoleBindings.FindRole(state, role.Name) is not null)
                 throw ApiException.Conflict($"role {role.Name} already exists");
@@ -67,7 +67,7 @@ internal sealed class RoleEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.RoleRequestDto);
         if (request.Name.Length > 0 && request.Name != http.RouteText("name"))
             throw ApiException.Bad("Name: a role cannot be renamed");
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => [Change.Update(WithChanges(manager.Caller, state, FindEditable(http, state), request))],
             http.RequestAborted);
         await Respond.EmptyAsync(http);
@@ -75,7 +75,7 @@ internal sealed class RoleEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await context.RequireManager(http).UntilAcceptedAsync(state =>
+        await context.RequireManager(http).CommitAsync(state =>
         {
             var role = FindEditable(http, state);
             RemovalBlockers.RequireNone(state, Claim.OnRole(role.Name), $"role {role.Name}");
@@ -96,7 +96,7 @@ internal sealed class RoleEndpoints(ApiContext context)
     /// <summary>A role may be bound in any namespace, so its editor must have its permissions in all of them.</summary>
     private static CustomRole Authorize(Caller caller, CustomRole role)
     {
-        RoleBindings.RequireHeld(
+        RoleBindings.RequireCallerHas(
             caller, new Grant(RoleBindings.Resolve(role), Namespaces.All), $"it is part of the role {role.Name}");
         return role;
     }

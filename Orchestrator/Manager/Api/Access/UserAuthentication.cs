@@ -48,7 +48,7 @@ internal static class UserAuthentication
                     ? "the token is not valid"
                     : "authentication is required: use a client certificate or a bearer token");
             // A read barrier: a lagging or partitioned manager would miss a revocation or a new credential.
-            await FreshnessGate.ConfirmAsync(manager, http.RequestAborted);
+            await ReadBarrierMiddleware.RunBarrierAsync(manager, http.RequestAborted);
             var state = manager.Store.Current;
             var principal = check(state, manager.Time.GetUtcNow()) ?? throw Unauthenticated(
                 $"the {(token.Length > 0 ? "token" : "client certificate")} is unknown, has expired or was revoked");
@@ -57,7 +57,7 @@ internal static class UserAuthentication
         }
         catch (Exception e) when (e is ApiException or ProposalException)
         {
-            http.Features.Set(new Failure(RequestGate.ToApiError(e)!));
+            http.Features.Set(new Failure(RequestMiddleware.ToApiError(e)!));
             return Caller.Anonymous;
         }
     }
@@ -93,8 +93,8 @@ internal static class UserAuthentication
         if (token.StartsWith(UserCredentials.TokenPrefix, StringComparison.Ordinal))
             return new(UserCredentials.CheckOf(CredentialDigest.Of(token)));
         if (token.StartsWith(ServiceAccountTokens.Prefix, StringComparison.Ordinal))
-            return new(ServiceAccountTokens.CheckOf(token));
-        return OidcTokens.CheckOfAsync(manager, token, ct);
+            return new(ServiceAccountTokens.CreateCheck(token));
+        return OidcTokens.CreateCheckAsync(manager, token, ct);
     }
 
     private sealed record Failure(ApiException Error);

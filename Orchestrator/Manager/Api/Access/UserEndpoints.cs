@@ -34,12 +34,12 @@ internal sealed class UserEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var users = context.RequireManager(http).State.All(StoredKinds.Users).Values;
-        IReadOnlyList<UserDto> list = [.. users.OrderBy(user => user.Name, StringComparer.Ordinal).Select(Write)];
+        IReadOnlyList<UserDto> list = [.. users.OrderBy(user => user.Name, StringComparer.Ordinal).Select(ToDto)];
         return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListUserDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
-        http, Write(Find(context.RequireManager(http).State, http.RouteText("name"))), AccessJson.Wire.UserDto);
+        http, ToDto(Find(context.RequireManager(http).State, http.RouteText("name"))), AccessJson.Wire.UserDto);
 
     private async Task CreateAsync(HttpContext http)
     {
@@ -80,7 +80,7 @@ internal sealed class UserEndpoints(ApiContext context)
     {
         await AccessSetup.EnsureAsync(manager, "users", http.RequestAborted);
         var issued = new IssuedCredentialDto();
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var (settings, now) = (state.Access!, manager.Time.GetUtcNow());
             List<Change> changes = [Change.Require(settings)];
@@ -94,7 +94,7 @@ internal sealed class UserEndpoints(ApiContext context)
             var credential = UserCredentials.Issue(request, user.Name, settings, manager.Ids, now, issued);
             (issued.Id, issued.ExpiresAt, issued.User) = (credential.Id, credential.ExpiresAt, user.Name);
             (issued.CaCertificate, issued.Hosts) = (settings.CaCertificate, AccessSetup.HostsOf(state, context));
-            issued.Roles = Write(user).Roles;
+            issued.Roles = ToDto(user).Roles;
             user = user with { Credentials = valid.Add(credential), Meta = user.Meta.Touched(now) };
             return [.. changes, user.Meta.Version == 0 ? Change.Create(user) : Change.Update(user)];
         }, http.RequestAborted);
@@ -114,7 +114,7 @@ internal sealed class UserEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.UserUpdateDto);
         var added = RoleBindings.Parse(request.AddRoles, manager.Caller.Namespace);
         var removed = RoleBindings.Parse(request.RemoveRoles, manager.Caller.Namespace);
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var user = FindEditable(http, state);
             if (removed.Except(user.Bindings).FirstOrDefault() is { } unknown)
@@ -136,7 +136,7 @@ internal sealed class UserEndpoints(ApiContext context)
     private async Task RevokeAsync(HttpContext http)
     {
         var id = http.RouteText("id");
-        await context.RequireManager(http).UntilAcceptedAsync(state =>
+        await context.RequireManager(http).CommitAsync(state =>
         {
             var user = FindEditable(http, state);
             var kept = user.Credentials.RemoveAll(item => id == "all" || item.Id == id);
@@ -150,7 +150,7 @@ internal sealed class UserEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await context.RequireManager(http).UntilAcceptedAsync(
+        await context.RequireManager(http).CommitAsync(
             state => [Change.Delete(FindEditable(http, state))], http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
@@ -159,7 +159,7 @@ internal sealed class UserEndpoints(ApiContext context)
     private static User FindEditable(HttpContext http, StateSnapshot state)
     {
         var user = Find(state, http.RouteText("name"));
-        RoleBindings.RequireHeld(Caller.Of(http), state, user.Bindings, $"user {user.Name} has it");
+        RoleBindings.RequireCallerHas(Caller.Of(http), state, user.Bindings, $"user {user.Name} has it");
         return user;
     }
 
@@ -174,7 +174,7 @@ internal sealed class UserEndpoints(ApiContext context)
             throw ApiException.Bad($"Name: {name} is reserved for requests without a credential");
     }
 
-    private static UserDto Write(User user) => new()
+    private static UserDto ToDto(User user) => new()
     {
         Id = user.Id,
         Name = user.Name,

@@ -35,8 +35,8 @@ internal static class WriteAdmission
         if (state.Access is null)
             return changes;
         return ImmutableArray.CreateRange(changes, change =>
-            change is { BasedOn: 0, Value: ServiceRevision { MadeBy: "" } revision }
-                ? change with { Value = revision with { MadeBy = caller.Name } }
+            change is { BasedOn: 0, Value: ServiceRevision { Author: "" } revision }
+                ? change with { Value = revision with { Author = caller.Name } }
                 : change);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class AuditEndpoint(ApiContext context)
     ];
 
     public void Map(IEndpointRouteBuilder routes) =>
-        routes.MapGet("/swarmnet/v1/audit", SearchAsync).AnswersAlways().Requires(Read.Verb, Read.Kind);
+        routes.MapGet("/swarmnet/v1/audit", SearchAsync).SkipsReadBarrier().Requires(Read.Verb, Read.Kind);
 
     private async Task SearchAsync(HttpContext http)
     {
@@ -37,8 +37,8 @@ internal sealed class AuditEndpoint(ApiContext context)
             : [.. manager?.Store.Current.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager) ?? []];
         List<Task<AuditResultDto>> searches =
             [.. nodes.Where(node => node.Id != self).Select(node => SearchNodeAsync(manager!, node, query, http))];
-        if (context.Audit is { } own && (named.Length == 0 || nodes[0].Id == self))
-            searches.Add(ReadOwnAsync());
+        if (context.Audit is { } localLog && (named.Length == 0 || nodes[0].Id == self))
+            searches.Add(ReadLocalAsync());
         var parts = await Task.WhenAll(searches);
         await Respond.JsonAsync(http, new AuditResultDto
         {
@@ -46,8 +46,8 @@ internal sealed class AuditEndpoint(ApiContext context)
             Warnings = [.. parts.SelectMany(part => part.Warnings)],
         }, AccessJson.Wire.AuditResultDto);
 
-        async Task<AuditResultDto> ReadOwnAsync() =>
-            ToDto(context.Node.Engine.Hostname, await own.SearchAsync(query, http.RequestAborted));
+        async Task<AuditResultDto> ReadLocalAsync() =>
+            ToDto(context.Node.Engine.Hostname, await localLog.SearchAsync(query, http.RequestAborted));
     }
 
     /// <summary>Hides the entries of an earlier namespace with the same name, which belonged to another team.</summary>
@@ -68,8 +68,8 @@ internal sealed class AuditEndpoint(ApiContext context)
             throw ApiException.Bad($"limit must be from 1 to {AuditStreamRequest.MaxLimit}");
         var query = new AuditStreamRequest
         {
-            Since = http.Moment("since"),
-            Until = http.Moment("until"),
+            Since = http.Timestamp("since"),
+            Until = http.Timestamp("until"),
             User = http.Argument("user"),
             Namespace = NamespacePrefix.Selected(http) is null && caller.Has(Read, Namespaces.All)
                 ? ""

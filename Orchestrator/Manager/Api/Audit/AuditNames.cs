@@ -43,12 +43,12 @@ internal static class AuditNames
         SwarmNetwork network => network.Spec.Name,
         ServiceNameRecord name => name.Spec.Name,
         TaskFile file => file.Name,
-        Volume volume => EngineNames.Plain(volume.Name),
-        VolumeMove move => string.Join(", ", move.Volumes.Select(EngineNames.Plain)),
+        Volume volume => EngineNames.DisplayName(volume.Name),
+        VolumeMove move => string.Join(", ", move.Volumes.Select(EngineNames.DisplayName)),
         Node node => node.Description.Hostname,
         ServiceAccount account => account.Name,
         User or Hook or StandaloneContainer => value.UniqueName,
-        ClusterNamespace or CustomRole or IdentityProvider or PageToken or ServiceHook => value.Key,
+        ClusterNamespace or CustomRole or IdentityProvider or WebUiToken or ServiceHook => value.Key,
         _ => null,
     };
 
@@ -81,8 +81,8 @@ internal static class AuditNames
     {
         ServiceTask task => NameIn(state, state.Service(task.ServiceId)),
         ServiceHook hook when state.Service(hook.ServiceId) is { } service => $"{hook.Key} of {service.Spec.Name}",
-        INamespaced own when state.Scope is null && NameOf(value) is { } name =>
-            Namespaces.Qualify(own.Namespace, name),
+        INamespaced namespaced when state.Scope is null && NameOf(value) is { } name =>
+            Namespaces.Qualify(namespaced.Namespace, name),
         _ => NameOf(value),
     };
 

@@ -89,8 +89,8 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             From = ClientOf(http),
             Namespace = !isAnonymous && IsInCallersNamespace(caller, permission) ? caller.Namespace : "",
             Action = permission?.ToString() ?? "",
-            Target = Clean(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
-            Request = Clean($"{http.Request.Method} {path}"),
+            Target = Sanitize(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
+            Request = Sanitize($"{http.Request.Method} {path}"),
             Result = result,
             Status = result == AuditEntry.Aborted ? 0 : status,
         };
@@ -98,7 +98,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             log.Append(entry with
             {
                 Namespace = PermissionCatalog.IsNamespaced(part.Permission) ? part.Namespace : "",
-                Action = part.Permission.ToString(), Target = Clean(part.Name), Request = Clean(part.Request),
+                Action = part.Permission.ToString(), Target = Sanitize(part.Name), Request = Sanitize(part.Request),
                 Result = AuditEntry.Ok, Status = StatusCodes.Status200OK,
             });
         log.Append(entry);
@@ -155,7 +155,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     };
 
     /// <summary>The text comes from a client and is shown in terminals.</summary>
-    private static string Clean(string text) =>
+    private static string Sanitize(string text) =>
         text.Length <= MaxText && !text.AsSpan().ContainsAnyExceptInRange(' ', '~')
         ? text
         : string.Concat(text.Take(MaxText).Select(c => c is >= ' ' and <= '~' ? c : '?'));
@@ -163,7 +163,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     private static string PeerOf(HttpContext http)
     {
         if (http.Connection.RemoteIpAddress is { } address)
-            return ClientAddress.Plain(address).ToString();
+            return ClientAddress.Unmap(address).ToString();
         if (RawConnection.KindOf(http) != ApiSocketKind.Own)
             return "task socket";
         return UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}" : "socket";

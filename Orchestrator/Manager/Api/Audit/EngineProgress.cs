@@ -21,14 +21,14 @@ internal sealed class EngineProgress(HttpContext http)
         foreach (var next in data)
             if (next == '\n')
             {
-                Examine(_line.AsSpan(0, _length));
+                ParseLine(_line.AsSpan(0, _length));
                 _length = 0;
             }
             else if (_length < _line.Length)
                 _line[_length++] = next;
     }
 
-    private void Examine(ReadOnlySpan<byte> line)
+    private void ParseLine(ReadOnlySpan<byte> line)
     {
         // Quotes within strings are escaped, so a build's own output cannot match.
         if (line.IndexOf("\"errorDetail\":"u8) >= 0)

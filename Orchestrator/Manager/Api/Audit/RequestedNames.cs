@@ -28,7 +28,7 @@ internal static class RequestedNames
 
     public static string OfBody(object body) => body is PathBindRequestDto bind
         ? string.Join(", ", bind.Paths?.Keys ?? [])
-        : Checked(NameOf(body));
+        : NameOrEmpty(NameOf(body));
 
     private static string? NameOf(object body) => body switch
     {
@@ -38,7 +38,7 @@ internal static class RequestedNames
         ServiceNameSpecDto name => name.Name,
         ServiceAccountRequestDto account => account.Name,
         HookSpecDto hook => hook.Name,
-        NamespaceDto space => space.Name,
+        NamespaceDto ns => ns.Name,
         RoleRequestDto role => role.Name,
         UserRequestDto user => user.Name,
         IdentityProviderDto provider => provider.Name,
@@ -62,10 +62,10 @@ internal static class RequestedNames
         Query(http, "tag") is { Length: > 0 } tag ? $"{image}{(ImageName.IsDigest(tag) ? '@' : ':')}{tag}" : image;
 
     private static string Query(HttpContext http, string name) =>
-        string.Join(", ", http.Request.Query[name].Select(Checked).Where(text => text.Length > 0));
+        string.Join(", ", http.Request.Query[name].Select(NameOrEmpty).Where(text => text.Length > 0));
 
     /// <summary>Text that is not a name may be a misplaced secret, or a URL with a password.</summary>
-    private static string Checked(string? text) => text is not null
+    private static string NameOrEmpty(string? text) => text is not null
         && (text.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-' or '/' or ':')
             || ImageName.TryParse(text, out _))
         ? text

@@ -27,7 +27,7 @@ internal static class AutoscalingExplanation
         var usage = manager.Usage is null ? UsageSnapshot.Empty : await manager.Usage.ReadAsync(ct);
         MetricVerdict[] metrics = current == 0 ? []
             : [.. ServiceReadings.Of(state, service, usage, query, manager.Time.GetUtcNow())
-                .Select(reading => reading.Judge(policy, current))];
+                .Select(reading => reading.Evaluate(policy, current))];
         var prediction = ForecastExplanation.Of(manager.History, state, service, manager.Time.GetUtcNow());
         return new AutoscalingDto
         {
@@ -67,7 +67,7 @@ internal static class AutoscalingExplanation
             return "no scaling down while data is missing";
         if (desired == current)
             return null;
-        return service.UpdateStatus is { IsUnderWay: true }
+        return service.UpdateStatus is { IsInProgress: true }
             ? "no scaling down during an update"
             : DelayNote("down", policy.Down);
     }

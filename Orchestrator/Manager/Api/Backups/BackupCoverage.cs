@@ -17,9 +17,9 @@ internal static class BackupCoverage
         var volumes = state.Volumes.Values.Where(copy => copy is { IsActive: true, IsCreated: true });
         foreach (var copy in volumes.DistinctBy(copy => copy.Name))
         {
-            var last = catalog.BackupsOf(copy.Namespace, catalog.SavedAs(copy.Namespace, copy.PlainName))
+            var last = catalog.BackupsOf(copy.Namespace, catalog.BackupNameOf(copy.Namespace, copy.DisplayName))
                 .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
-            if (catalog.PolicyOf(copy.Namespace, copy.PlainName) is null)
+            if (catalog.PolicyOf(copy.Namespace, copy.DisplayName) is null)
                 withoutPolicy.Add(copy);
             else if (last is null)
                 unsaved.Add(copy);
@@ -77,11 +77,11 @@ internal static class BackupCoverage
     private static Finding Warn(BackupCatalog catalog, List<Volume> volumes, string what, string why, string flags)
     {
         var names = string.Join(
-            ", ", volumes.Take(MaxNames).Select(copy => Namespaces.Qualify(copy.Namespace, copy.PlainName)));
-        var (ns, first) = (volumes[0].Namespace, volumes[0].PlainName);
+            ", ", volumes.Take(MaxNames).Select(copy => Namespaces.Qualify(copy.Namespace, copy.DisplayName)));
+        var (ns, first) = (volumes[0].Namespace, volumes[0].DisplayName);
         var more = volumes.Count > MaxNames ? $" and {volumes.Count - MaxNames} more" : "";
         return new(Severity.Warn, BackupProblems.Check,
             volumes.Count == 1 ? $"volume {names} has {what}" : $"volumes {names}{more} have {what}", why,
-            $"swarmnet volume backup {flags}{BackupCatalog.Arguments(ns, catalog.SavedAs(ns, first))}");
+            $"swarmnet volume backup {flags}{BackupCatalog.Arguments(ns, catalog.BackupNameOf(ns, first))}");
     }
 }

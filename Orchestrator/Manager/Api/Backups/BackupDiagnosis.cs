@@ -37,7 +37,7 @@ internal static class BackupDiagnosis
         if (volumes.Length == 0 && policy.Stack.Length == 0)
             warnings.Add($"no volume {policy.Volume} exists yet; the policy applies once a task has created it");
         warnings.AddRange(volumes.Where(name => BackupCatalog.ActiveCopies(state, policy.Namespace, name).Length > 1)
-            .Select(RunTransitions.SeveralCopies));
+            .Select(RunTransitions.MultipleCopiesError));
         if (policy.Settings.Repository.IsFolder)
             warnings.Add($"{policy.Settings.Repository.Location} is a folder on "
                 + (policy.IsCluster ? "the leader" : "the volume's node")
@@ -75,7 +75,7 @@ internal static class BackupDiagnosis
                 var result = await new ResticExchange(manager.Streams, manager.Time)
                     .RunAsync(node.Id, new ResticStreamRequest { Operation = ResticOperation.Check }, linked.Token);
                 return result.Error.Length > 0
-                    ? $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}"
+                    ? $"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}"
                     : null;
             }
             catch (Exception e) when (e is NodeStreamException or IOException or OperationCanceledException)

@@ -91,7 +91,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var name = NameOf(http, manager);
         var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.BackupPolicyDto);
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => new BackupWrites(manager, state, name).SetPolicy(dto), http.RequestAborted);
         var latest = manager.State;
         var policy = new BackupWrites(manager, latest, name).Policy;
@@ -107,7 +107,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var name = NameOf(http, manager);
-        await manager.UntilAcceptedAsync(state => decide(new BackupWrites(manager, state, name)), http.RequestAborted);
+        await manager.CommitAsync(state => decide(new BackupWrites(manager, state, name)), http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
@@ -125,7 +125,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var name = NameOf(http, manager);
         BackupRun[] runs = [];
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var writes = new BackupWrites(manager, state, name);
             runs = writes.Start(acceptsData);
@@ -143,7 +143,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var name = NameOf(http, manager);
         var dto = await RequestBody.ReadAsync(http, VolumeBackupJson.Wire.VolumeRestoreDto);
         BackupRun run = null!;
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
         var latest = manager.State;
         manager.Audit?.Name = string.Join(", ", RestoreEffects.SiblingsOf(latest, run).Prepend(name));
@@ -170,7 +170,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var request = new ResticStreamRequest
         {
             Operation = ResticOperation.List, Access = RepositorySecrets.Resolve(state, ns, repository),
-            Host = SnapshotNames.HostOf(ns, name), StallLimit = StepPlan.ListStallLimit,
+            Host = SnapshotNames.HostOf(ns, name), StallLimit = StepPlan.ListTimeout,
         };
         try
         {
@@ -182,7 +182,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
                 ? [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))]
-                : throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
+                : throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally

@@ -72,7 +72,7 @@ internal static partial class BackupRequests
         var downtime = dto.MaxDowntime is { } limit ? TimeSpan.FromTicks(limit / 100) : BackupSettings.DefaultDowntime;
         if (dto.MaxDowntime is not null && consistency != BackupConsistency.Stop)
             throw ApiException.Bad("a downtime limit (--max-downtime) applies only to the consistency 'stop'");
-        if (downtime < TimeSpan.FromSeconds(1) || downtime > BackupPlanner.PhaseLimit)
+        if (downtime < TimeSpan.FromSeconds(1) || downtime > BackupPlanner.PhaseTimeout)
             throw ApiException.Bad("the downtime limit (--max-downtime) must be from 1s to 24h");
         if (new[] { dto.KeepLast, dto.KeepHourly, dto.KeepDaily, dto.KeepWeekly, dto.KeepMonthly }
             .Any(count => count is < 0 or > MaxKept))
@@ -95,7 +95,7 @@ internal static partial class BackupRequests
 
     public static void CheckSchedule(string cron, string zone, DateTimeOffset now)
     {
-        Texts.Plain("the schedule", cron + zone);
+        TextChecks.NoControls("the schedule", cron + zone);
         if (cron.Length + zone.Length > MaxNameLength)
             throw ApiException.Bad($"the schedule is longer than {MaxNameLength} characters");
         if (cron.Length == 0 && zone.Length > 0)
@@ -113,7 +113,7 @@ internal static partial class BackupRequests
         ImmutableArray<string> command = [.. words ?? []];
         if (command is ["", ..] || command.Any(argument => argument is null))
             throw ApiException.Bad("the command has no program, or an argument is null");
-        Texts.NoZero("the command", command);
+        TextChecks.NoNul("the command", command);
         return command.Sum(argument => argument.Length + 1) <= MaxCommandLength
             ? command
             : throw ApiException.Bad($"the command is longer than {MaxCommandLength} characters");

@@ -25,7 +25,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     private BackupPolicy? Stored =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
 
-    private string SavedAs => field ??= _catalog.SavedAs(_ns, name);
+    private string SavedAs => field ??= _catalog.BackupNameOf(_ns, name);
 
     /// <summary>The runs of the volume, or of all volumes that the template matches. Oldest first.</summary>
     public IEnumerable<BackupRun> Runs => _catalog.Runs.SelectMany(runs => runs)
@@ -78,7 +78,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now,
             Overdue = old?.Overdue ?? [],
             Checks = old?.Checks ?? [],
-            Passphrase = name.Length > 0 ? "" : Passphrases.ForNew(dto.Passphrase ?? old?.Passphrase),
+            Passphrase = name.Length > 0 ? "" : Passphrases.ValidateNew(dto.Passphrase ?? old?.Passphrase),
         };
         return
         [
@@ -118,7 +118,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     public IEnumerable<Change> Cancel()
     {
-        var unfinished = Runs.Where(run => !run.IsOver).ToArray();
+        var unfinished = Runs.Where(run => !run.IsFinished).ToArray();
         return unfinished.Length > 0
             ? unfinished.Where(run => run.Error.Length == 0).Select(
                 run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Level >= Formats.Version05 }))
@@ -154,7 +154,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     private string AdmitStack(string stack)
     {
         ClusterLevel.Require(manager, Formats.DataSafety, "backup policies in stacks and claims");
-        Texts.Plain("the stack", stack);
+        TextChecks.NoControls("the stack", stack);
         if (name.Length == 0 || stack.Length > BackupRequests.MaxNameLength)
             throw ApiException.Bad("invalid stack: expected the name of a stack, in the policy of a volume");
         if (Stored is { Stack.Length: > 0 } old && old.Stack != stack)

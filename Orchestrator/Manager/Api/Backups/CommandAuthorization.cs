@@ -17,10 +17,10 @@ internal static class CommandAuthorization
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
         if (manager.Caller.Has(new(Verb.Update, "service-image")))
             return [BackupSettings.AnyAccess];
-        var tasks = state.Volumes.Values.Where(copy => SlotTemplates.Matches(pattern, copy.PlainName))
+        var tasks = state.Volumes.Values.Where(copy => SlotTemplates.Matches(pattern, copy.DisplayName))
             .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).ToArray();
         foreach (var task in tasks)
-            ServicePrivileges.RequireToEnter(manager, state, task);
+            ServicePrivileges.RequireTaskAccess(manager, state, task);
         // A deployment sets the policy before its services have tasks.
         var first = pattern.Replace(BackupPolicy.SlotTemplate, "1", StringComparison.Ordinal);
         var services = new VolumeSiblings(state, manager.Namespace).ServicesOf(first).ToArray();

@@ -17,26 +17,26 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
 
     /// <returns>the volume's own run first, and then those of the volumes that are restored with it</returns>
     /// <exception cref="ApiException">the caller may not request the restore</exception>
-    /// <exception cref="BackupRunException">the restore would be refused, or would fail</exception>
+    /// <exception cref="StorageException">the restore would be refused, or would fail</exception>
     public async Task<RestorePreview[]> PreviewAsync(string volume, Node? target, CancellationToken ct)
     {
         var run = LostVolumes.OpenRestoreOf(state, volume)
             ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
-            throw BackupRunException.Conflict("an earlier restore has lost its node: try again when it has ended");
+            throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");
         run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" };
         var plan = new StepPlan(state, run);
         foreach (var call in plan.Calls())
             call.Result = await ListAsync(node.Id, call, ct);
         if (run.Settings.Repository is { IsFolder: true } folder && plan.Listings[0].Result.Snapshots.IsEmpty)
-            throw BackupRunException.Conflict($"node {node.Description.Hostname} finds no backup in {folder.Location}"
-                + (plan.Result.Error.Length > 0 ? $" ({BackupWorker.Clean(plan.Result.Error)})" : "")
+            throw StorageException.Conflict($"node {node.Description.Hostname} finds no backup in {folder.Location}"
+                + (plan.Result.Error.Length > 0 ? $" ({BackupWorker.Sanitize(plan.Result.Error)})" : "")
                 + ". If that folder was on the dead host, mount it or a copy of it there, and repeat this command");
         if (plan.Result.Error is { Length: > 0 } error)
-            throw BackupRunException.Conflict(
-                $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Clean(error)}");
+            throw StorageException.Conflict(
+                $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Sanitize(error)}");
         var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
-        var members = new RestoreChoice(state, run, history) { WarnsOfSiblings = false }.Decide();
+        var members = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
         return Array.ConvertAll(members, member => new RestorePreview(
             member, history.SnapshotsOf(member.Source).First(snapshot => snapshot.Id == member.Snapshot).Time));
     }

@@ -62,7 +62,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     private void RequireAccess(string volume)
     {
         foreach (var task in BackupCatalog.ActiveCopies(state, _ns, volume).SelectMany(_users.UsersOf))
-            ServicePrivileges.RequireToEnter(manager, state, task);
+            ServicePrivileges.RequireTaskAccess(manager, state, task);
     }
 
     private bool IsForbidden(string volume)

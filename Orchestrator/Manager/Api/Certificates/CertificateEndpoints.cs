@@ -49,8 +49,8 @@ internal sealed class CertificateEndpoints(ApiContext context)
 
     private async Task RenewAsync(HttpContext http)
     {
-        await context.RequireManager(http).UntilAcceptedAsync(
-            state => [Change.Update(Renewing(state, Find(state, http), context.Time.GetUtcNow()))],
+        await context.RequireManager(http).CommitAsync(
+            state => [Change.Update(WithRenewalRequest(state, Find(state, http), context.Time.GetUtcNow()))],
             http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
@@ -73,13 +73,13 @@ internal sealed class CertificateEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, CertificateJson.Wire.AcmeSettingsDto);
         if (DnsDomainWrites.IsRequested(request))
             ClusterLevel.Require(manager, Formats.DataSafety, "DNS-01 challenges");
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => AcmeSettingsWrites.Update(state, request, manager.Caller, manager.Time.GetUtcNow()),
             http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private static DomainCertificate Renewing(StateSnapshot state, DomainCertificate row, DateTimeOffset now)
+    private static DomainCertificate WithRenewalRequest(StateSnapshot state, DomainCertificate row, DateTimeOffset now)
     {
         var settings = CertificateSources.SettingsOf(state);
         var refusal = row switch

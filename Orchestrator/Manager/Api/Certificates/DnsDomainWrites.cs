@@ -62,12 +62,12 @@ internal static class DnsDomainWrites
     /// <summary>Moves the domains that use a secret to its next version, which also retries failed orders.</summary>
     /// <exception cref="ApiException">the caller is not an administrator, or the data is invalid</exception>
     public static Change[] Rotate(
-        StateSnapshot state, TaskFile present, TaskFile next, Caller caller, DateTimeOffset now)
+        StateSnapshot state, TaskFile current, TaskFile next, Caller caller, DateTimeOffset now)
     {
-        DnsDomain[] users = [.. new InUse(state).DnsDomainsOf(present)];
+        DnsDomain[] users = [.. new InUse(state).DnsDomainsOf(current)];
         if (users.Length == 0)
             return [];
-        RequireAdministrator(caller, $"change secret {present.Name}, which has the credentials of a DNS provider");
+        RequireAdministrator(caller, $"change secret {current.Name}, which has the credentials of a DNS provider");
         RequireUsable((Secret)next);
         var settings = CertificateSources.SettingsOf(state);
         var domains = settings.DnsDomains

@@ -13,7 +13,7 @@ internal static class AddressSettings
     /// <exception cref="ApiException">a value is invalid</exception>
     public static ClusterSpec Read(SwarmInitDto dto, ClusterSpec spec)
     {
-        var pools = Wire.Texts(dto.DefaultAddrPool);
+        var pools = Wire.Strings(dto.DefaultAddrPool);
         var size = dto.SubnetSize == 0 ? Defaults.SubnetSize : (int)Math.Min(dto.SubnetSize, int.MaxValue);
         return Subnets.ProblemOfPools(pools.IsEmpty ? Defaults.AddressPools : pools, size) is { } problem
             ? throw ApiException.Bad(problem)

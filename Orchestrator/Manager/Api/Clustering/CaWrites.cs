@@ -21,12 +21,12 @@ internal static class CaWrites
         ClusterLevel.Require(manager, Formats.Teams, "CA rotations");
         if (cluster.Rotation is not null)
             throw ApiException.Conflict("a CA rotation is already in progress"
-                + (PendingNodes(state) is [_, ..] pending ? $", and is waiting for {Some(pending)}" : ""));
+                + (PendingNodes(state) is [_, ..] pending ? $", and is waiting for {Summarize(pending)}" : ""));
         var unable = Names(state.Nodes.Values.Where(node => !node.Status.HasLeft
             && (node.Tls is null || !node.Description.Abilities.HasFlag(AgentAbilities.CaRotation))));
         if (unable.Length > 0)
             throw ApiException.Unavailable(
-                $"the CA cannot be rotated yet, because {Some(unable)} cannot follow: a node must have connected with "
+                $"the CA cannot be rotated yet, because {Summarize(unable)} cannot follow: a node must have connected with "
                 + "a version of swarmnet that supports CA rotation. Upgrade, start or remove each of these nodes",
                 ErrorCodes.UpgradeRequired);
         var now = manager.Time.GetUtcNow();
@@ -38,7 +38,7 @@ internal static class CaWrites
     public static ImmutableArray<string> PendingNodes(StateSnapshot state) =>
         state.Cluster is { } cluster ? Names(CaRotations.Pending(cluster, state.Nodes.Values)) : [];
 
-    public static string Some(ImmutableArray<string> names) => string.Join(", ", names.Take(NamesInMessage))
+    public static string Summarize(ImmutableArray<string> names) => string.Join(", ", names.Take(NamesInMessage))
         + (names.Length > NamesInMessage ? $" and {names.Length - NamesInMessage} more" : "");
 
     private static ImmutableArray<string> Names(IEnumerable<Node> nodes) =>

@@ -45,7 +45,7 @@ internal static class ClusterMapper
     public static ClusterSpec Read(SwarmSpecDto dto, ClusterSpec current)
     {
         RejectUnsupported(dto);
-        var labels = Wire.Texts(dto.Labels);
+        var labels = Wire.Strings(dto.Labels);
         var read = current with
         {
             Labels = labels,
@@ -60,7 +60,7 @@ internal static class ClusterMapper
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
-        return (SilenceLimits.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? MemoryPressure.ProblemOf(read)
+        return (HeartbeatTimeouts.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? MemoryPressure.ProblemOf(read)
             ?? UsagePlacement.Validate(read, current)
             ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
             is { } problem

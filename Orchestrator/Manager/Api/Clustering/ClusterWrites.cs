@@ -24,7 +24,7 @@ internal static class ClusterWrites
             Spec = ClusterMapper.Read(spec, cluster.Spec),
             Meta = cluster.Meta.Touched(manager.Time.GetUtcNow()),
         };
-        Texts.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
+        TextChecks.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
         if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
             ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
         if (MemoryPressure.EvictsTasks(next.Spec))
@@ -41,7 +41,7 @@ internal static class ClusterWrites
         return next.UnlockKey != cluster.UnlockKey;
     }
 
-    public static Task EnableAutolockAsync(ManagerContext manager, CancellationToken ct) => manager.UntilAcceptedAsync(
+    public static Task EnableAutolockAsync(ManagerContext manager, CancellationToken ct) => manager.CommitAsync(
         state => state.Cluster is { Spec.AutoLock: false } cluster
             ? [Change.Update(WithUnlockKey(
                 cluster with { Spec = cluster.Spec with { AutoLock = true } }, rotate: false, manager))]

@@ -17,10 +17,10 @@ internal sealed class SwarmEndpoints(ApiContext context)
         routes.MapPost("/swarm/update", UpdateAsync).Requires(Verb.Update, "cluster");
         routes.MapGet("/swarm/unlockkey", UnlockKeyAsync).Requires(Verb.Read, "encryption-key");
         // These operations affect only this host, so they work without a quorum.
-        routes.MapPost("/swarm/init", InitAsync).AnswersAlways().Requires(Verb.Create, "cluster");
-        routes.MapPost("/swarm/join", JoinAsync).AnswersAlways().Requires(Verb.Create, "membership");
-        routes.MapPost("/swarm/leave", LeaveAsync).AnswersAlways().Requires(Verb.Delete, "membership");
-        routes.MapPost("/swarm/unlock", UnlockAsync).AnswersAlways().Requires(Verb.Update, "encryption-key");
+        routes.MapPost("/swarm/init", InitAsync).SkipsReadBarrier().Requires(Verb.Create, "cluster");
+        routes.MapPost("/swarm/join", JoinAsync).SkipsReadBarrier().Requires(Verb.Create, "membership");
+        routes.MapPost("/swarm/leave", LeaveAsync).SkipsReadBarrier().Requires(Verb.Delete, "membership");
+        routes.MapPost("/swarm/unlock", UnlockAsync).SkipsReadBarrier().Requires(Verb.Update, "encryption-key");
     }
 
     private Task InspectAsync(HttpContext http)
@@ -38,7 +38,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
         if (request.ForceNewCluster)
             NodeRefusals.RequireManager(context.Node.Status);
         else
-            NodeRefusals.RequireOutside(context.Node.Status);
+            NodeRefusals.RequireNotMember(context.Node.Status);
         var command = SwarmRequests.Read(request);
         var id = await context.Node.InitAsync(command, http.RequestAborted);
         if (command is { ForceNewCluster: true, Spec.AutoLock: true })
@@ -53,7 +53,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
     {
         var request = await RequestBody.ReadAsync(http, WireJson.Default.SwarmJoinDto);
         if (context.Node.Status is not { Role: LocalNodeRole.Worker, IsDisconnected: true })
-            NodeRefusals.RequireOutside(context.Node.Status);
+            NodeRefusals.RequireNotMember(context.Node.Status);
         await context.Node.JoinAsync(SwarmRequests.Read(request), http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
@@ -61,7 +61,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
     private async Task LeaveAsync(HttpContext http)
     {
         var force = http.Flag("force");
-        NodeRefusals.RequireMayLeave(context.Node.Status, context.Manager?.Group.Status, force);
+        NodeRefusals.RequireCanLeave(context.Node.Status, context.Manager?.Group.Status, force);
         await context.Node.LeaveAsync(force, http.RequestAborted);
         await Respond.EmptyAsync(http);
     }

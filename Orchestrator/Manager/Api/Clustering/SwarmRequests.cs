@@ -28,7 +28,7 @@ internal static class SwarmRequests
 
     public static JoinCommand Read(SwarmJoinDto dto)
     {
-        var remotes = Wire.Texts(dto.RemoteAddrs);
+        var remotes = Wire.Strings(dto.RemoteAddrs);
         if (remotes.IsEmpty || remotes.Any(string.IsNullOrWhiteSpace))
             throw ApiException.Bad("RemoteAddrs: at least one manager address (IP:PORT) is required");
         if (string.IsNullOrWhiteSpace(dto.JoinToken))

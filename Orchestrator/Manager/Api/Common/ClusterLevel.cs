@@ -8,15 +8,15 @@ namespace Orchestrator.Manager.Api.Common;
 internal static class ClusterLevel
 {
     /// <param name="format">the format that the change needs; see <see cref="Formats"/></param>
-    /// <param name="what">the feature's name in the plural, such as <c>networks</c></param>
+    /// <param name="feature">the feature's name in the plural, such as <c>networks</c></param>
     /// <exception cref="ApiException">the format is not enabled yet; names the blocking managers</exception>
     public static void Require(
-        ManagerContext manager, int format, string what, string code = ErrorCodes.UpgradeRequired)
+        ManagerContext manager, int format, string feature, string code = ErrorCodes.UpgradeRequired)
     {
         var state = manager.Store.Current;
         if (state.Level < format)
             throw ApiException.Unavailable(
-                $"{what} are not available yet: {DescribeBlockers(manager.Group.Status, format, state)}", code);
+                $"{feature} are not available yet: {DescribeBlockers(manager.Group.Status, format, state)}", code);
     }
 
     /// <exception cref="ApiException">an older manager does not know the kind of a changed object</exception>

@@ -84,7 +84,7 @@ internal static class Lookups
 
     private static string Describe(IStoreObject match) => match switch
     {
-        Node node => $"{node.Id} ({node.Description.Hostname}, {node.Status.State.Word()})",
+        Node node => $"{node.Id} ({node.Description.Hostname}, {node.Status.State.Name()})",
         { UniqueName: { } name } => $"{match.Key} ({name})",
         _ => match.Key,
     };

@@ -44,7 +44,7 @@ internal static class NodeRefusals
             ApiException.Unavailable(status.Error.Length > 0 ? status.Error : "This manager is starting: try again."),
     };
 
-    public static void RequireOutside(LocalNodeStatus status)
+    public static void RequireNotMember(LocalNodeStatus status)
     {
         if (status.Role != LocalNodeRole.Inactive)
             throw AlreadyMember();
@@ -67,7 +67,7 @@ internal static class NodeRefusals
     }
 
     /// <param name="group">null unless this host is an active manager</param>
-    public static void RequireMayLeave(LocalNodeStatus status, GroupStatus? group, bool force)
+    public static void RequireCanLeave(LocalNodeStatus status, GroupStatus? group, bool force)
     {
         if (status.Role == LocalNodeRole.Inactive)
             throw ApiException.Unavailable("This node is not part of a swarm");
@@ -77,12 +77,12 @@ internal static class NodeRefusals
                 ErrorCodes.Locked);
         if (status.Role == LocalNodeRole.Manager && !force)
             throw ApiException.Unavailable(
-                Leaving(status, group),
+                LeaveWarning(status, group),
                 group is { Members.Length: 1 } ? ErrorCodes.LastManagerCannotLeave : ErrorCodes.ManagerCannotLeave);
     }
 
     /// <summary>A manager that leaves remains an unreachable member if its removal cannot be committed.</summary>
-    private static string Leaving(LocalNodeStatus status, GroupStatus? group) => group switch
+    private static string LeaveWarning(LocalNodeStatus status, GroupStatus? group) => group switch
     {
         null => LeavingManager + Suppress,
         { Members.Length: 1 } => LastManager,

@@ -16,10 +16,10 @@ internal static class Wire
         list.IsEmpty ? null : [.. list.Select(map)];
 
     /// <summary>A null item becomes an empty string, as in Go.</summary>
-    public static ImmutableArray<string> Texts(IReadOnlyList<string>? list) =>
+    public static ImmutableArray<string> Strings(IReadOnlyList<string>? list) =>
         list is null or [] ? [] : [.. list.Select(text => text ?? "")];
 
-    public static ImmutableSortedDictionary<string, string> Texts(IReadOnlyDictionary<string, string>? map) =>
+    public static ImmutableSortedDictionary<string, string> Strings(IReadOnlyDictionary<string, string>? map) =>
         map is null or { Count: 0 }
             ? StringMap.Empty
             : StringMap.Empty.AddRange(map.Select(pair => KeyValuePair.Create(pair.Key, pair.Value ?? "")));

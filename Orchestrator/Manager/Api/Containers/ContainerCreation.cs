@@ -32,7 +32,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     {
         var (view, body) = (context.Engines.For(http), await JsonTree.ReadAsync(http));
         if (view.Manager is { } cluster)
-            await FreshnessGate.ConfirmAsync(cluster, http.RequestAborted);
+            await ReadBarrierMiddleware.RunBarrierAsync(cluster, http.RequestAborted);
         IReadOnlyList<string> warnings = [];
         // Also on a task's socket, which shows only this host.
         if (context.ManagerFor(http) is { } manager && PluginReviews.AreEnabled(manager.State))
@@ -63,14 +63,14 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         try
         {
             var present = surveys.Found.First(survey => survey.Engine == engine).Value.Image;
-            var supplying = ImageCopies.SupplyAsync(request.Image, source, engine, present, ct);
+            var supplying = ImageCopies.EnsureImageAsync(request.Image, source, engine, present, ct);
             await RenewReservationAsync(supplying, ct);
             var body = request.ToEngine(_id, engine.Name);
             body.Set("Image", await supplying);
             await CreateVolumesAsync(engine, ct);
             mayExist = true;
             var created = await EngineContainers.CreateAsync(http, context, engine, body, CancellationToken.None);
-            view.Clients.Remember(created.Text("Id"), engine);
+            view.Clients.CacheNode(created.Text("Id"), engine);
             await TryChangeAsync(reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
             return created;
         }
@@ -92,10 +92,10 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
         NodeId node = default;
         // Placements are serialized, because the Raft log would accept only one of several concurrent ones.
-        await context.Placing.WaitAsync(ct);
+        await context.PlacementLock.WaitAsync(ct);
         try
         {
-            await _manager.UntilAcceptedAsync(state =>
+            await _manager.CommitAsync(state =>
             {
                 ct.ThrowIfCancellationRequested();
                 var reserved = planner.Plan(state, _id, _manager.Time.GetUtcNow(), usage);
@@ -106,7 +106,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         }
         finally
         {
-            context.Placing.Release();
+            context.PlacementLock.Release();
         }
     }
 
@@ -136,7 +136,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
                 ["DriverOpts"] = volume.Options.ToJson(),
                 ["Labels"] = volume.Labels.ToJson(),
             }, ct);
-        await _manager.UntilAcceptedAsync(latest => UnplacedVolumes(latest).Select(Change.Delete), ct);
+        await _manager.CommitAsync(latest => UnplacedVolumes(latest).Select(Change.Delete), ct);
     }
 
     private IEnumerable<UnplacedVolume> UnplacedVolumes(StateSnapshot state) =>
@@ -146,7 +146,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     {
         try
         {
-            await _manager.UntilAcceptedAsync(
+            await _manager.CommitAsync(
                 _ => Reservation is { } stored ? [change(stored)] : [], CancellationToken.None);
         }
         catch (Exception e) when (e is ApiException or ProposalException)

@@ -78,7 +78,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         await NetworkIds.ToClientAsync(view, engine, [found], http.RequestAborted);
         if (view.IsCluster)
         {
-            view.Clients.Remember(found.Text("Id"), engine);
+            view.Clients.CacheNode(found.Text("Id"), engine);
             ContainerNodes.AddToInspected(found, engine.Node!);
         }
         await JsonTree.RespondAsync(http, found);
@@ -88,7 +88,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
     {
         var created = await container.Engine.CallAsync(
             HttpMethod.Post, target, await JsonTree.ReadAsync(http), http.RequestAborted, http.Version());
-        container.View.Clients.Remember(created.Text("Id"), container.Engine);
+        container.View.Clients.CacheNode(created.Text("Id"), container.Engine);
         await JsonTree.RespondAsync(http, created ?? new JsonObject(), StatusCodes.Status201Created);
     }
 

@@ -23,7 +23,7 @@ internal static class ContainerList
             return;
         }
         var (filters, state) = (ListFilters.Unchecked(http), view.Manager.Store.Current);
-        view = view.Only(filters[EngineFilters.Node]);
+        view = view.FilterByNode(filters[EngineFilters.Node]);
         if (view.Engines.Length > 1 && filters["before"].Count + filters["since"].Count > 0)
             throw ApiException.Bad("the filters 'before' and 'since' apply to one node: add --filter node=NAME");
         var target = EngineFilters.TargetOf(
@@ -33,7 +33,7 @@ internal static class ContainerList
             LastKnown(state, node.Engine.Node!.Id, filters, http.Flag("all")) switch
             {
                 // Compose would recreate a container whose mounts it cannot see, and lose its anonymous volumes.
-                [_, ..] when EngineFilters.AreOfCompose(filters) => throw ApiException.Unavailable(
+                [_, ..] when EngineFilters.AreFromCompose(filters) => throw ApiException.Unavailable(
                     $"the project has containers on an unreachable node: {node.Error}", ErrorCodes.EngineUnreachable),
                 var known => (node.Engine, Value: known),
             }));
@@ -78,7 +78,7 @@ internal static class ContainerList
         (list as JsonArray)?.Clear();
         foreach (var container in containers.Where(item => item.Field("Labels").Text(LabelNames.TaskId).Length == 0))
             foreach (var name in container.Texts("Names"))
-                ContainerLocator.NoteName(view, engine, name.TrimStart('/'), exists: true);
+                ContainerLocator.RecordName(view, engine, name.TrimStart('/'), exists: true);
         Array.ForEach(containers, SecretRedaction.OfListed);
         await NetworkIds.ToClientAsync(view, engine, containers, http.RequestAborted);
         return containers;

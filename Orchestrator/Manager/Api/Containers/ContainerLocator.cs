@@ -40,7 +40,7 @@ internal static class ContainerLocator
         var missing = $"No such exec instance: {id}";
         if (!view.IsCluster)
             return view.Engines is [var local] ? local : throw ApiException.Missing(missing);
-        if (view.Of(view.Clients.Recall(id)) is { } known)
+        if (view.Of(view.Clients.CachedNode(id)) is { } known)
             return known;
         var results = await view.SearchAsync(
             engine => engine.FindAsync($"/exec/{Uri.EscapeDataString(id)}/json", ct), ct);
@@ -48,16 +48,16 @@ internal static class ContainerLocator
     }
 
     /// <summary>Records whether an engine has a container of this name, other than the one in the state.</summary>
-    public static void NoteName(EngineView view, NodeEngine engine, string name, bool exists)
+    public static void RecordName(EngineView view, NodeEngine engine, string name, bool exists)
     {
         var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
-        engine.ContainerNames.Note(name, exists && record?.NodeId != engine.Node?.Id);
+        engine.ContainerNames.Record(name, exists && record?.NodeId != engine.Node?.Id);
     }
 
     private static async Task<LocatedContainer> SearchAsync(
         EngineView view, string text, string missing, CancellationToken ct)
     {
-        if (view.Of(view.Clients.Recall(text) ?? NodeOf(view.Manager!.Store.Current, text)) is { } known)
+        if (view.Of(view.Clients.CachedNode(text) ?? NodeOf(view.Manager!.Store.Current, text)) is { } known)
             return new(view, known, text);
         var results = await view.SearchAsync(engine => InspectAsync(view, engine, text, ct), ct);
         if (view.Manager!.Store.Current.Named(StoredKinds.Standalones, text) is { ContainerId.Length: > 0 } record
@@ -74,7 +74,7 @@ internal static class ContainerLocator
         var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(missing);
         if (container.Text("Name") == $"/{text}")
             RequireUnambiguousName(view, results, text);
-        view.Clients.Remember(container.Text("Id"), holder);
+        view.Clients.CacheNode(container.Text("Id"), holder);
         return new(view, holder, container.Text("Id"));
     }
 
@@ -82,7 +82,7 @@ internal static class ContainerLocator
         EngineView view, NodeEngine engine, string text, CancellationToken ct)
     {
         var container = await engine.FindAsync($"/containers/{Uri.EscapeDataString(text)}/json", ct);
-        NoteName(view, engine, text, exists: container.Text("Name") == $"/{text}");
+        RecordName(view, engine, text, exists: container.Text("Name") == $"/{text}");
         return container;
     }
 
@@ -94,7 +94,7 @@ internal static class ContainerLocator
     {
         var needsEvidence = view.IsWrite && view.Manager!.Store.Current.Named(StoredKinds.Standalones, name) is null;
         foreach (var (engine, _) in results.Missing)
-            if (engine.ContainerNames.Had(name) ?? (needsEvidence && engine.Node is { IsDown: true }))
+            if (engine.ContainerNames.Existed(name) ?? (needsEvidence && engine.Node is { IsDown: true }))
                 throw ApiException.Conflict($"node {engine.Name} is unreachable, and may also have a container {name}: "
                     + $"for the reachable one, use {results.Found[0].Engine.Name}/{name}");
     }

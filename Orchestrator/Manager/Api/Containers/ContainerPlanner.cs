@@ -45,7 +45,7 @@ internal sealed class ContainerPlanner(
         var preferred = spec.Template.Container.Labels.ContainsKey("org.testcontainers") ? self : predecessor?.NodeId;
         var placement = ContainerPlacement.Choose(
             predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!,
-            spec, node => ObjectionTo(node, requirements), preferred, id, usage);
+            spec, node => RejectionOf(node, requirements), preferred, id, usage);
         var chosen = placement.Node?.Id ?? throw NoNode(placement.Refusals);
         return new StandaloneContainer
         {
@@ -74,15 +74,15 @@ internal sealed class ContainerPlanner(
     private static ApiException NoNode(ImmutableArray<string> refusals)
     {
         const int Shown = 10;
-        var rest = refusals.Length > Shown ? $"; and {refusals.Length - Shown} more nodes" : "";
+        var more = refusals.Length > Shown ? $"; and {refusals.Length - Shown} more nodes" : "";
         return ApiException.Conflict(
-            $"no suitable node ({string.Join("; ", refusals.Take(Shown))}{rest})", ErrorCodes.NoSuitableNode);
+            $"no suitable node ({string.Join("; ", refusals.Take(Shown))}{more})", ErrorCodes.NoSuitableNode);
     }
 
     private List<Requirement> RequirementsOf(StateSnapshot state, StandaloneContainer? predecessor)
     {
         List<Requirement> requirements =
-            [.. request.Dependencies.Select(Beside), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
+            [.. request.Dependencies.Select(NextTo), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
         if (WithImage(state) is { } image)
             requirements.Add(image);
         foreach (var volume in request.Volumes)
@@ -96,13 +96,13 @@ internal sealed class ContainerPlanner(
         return requirements;
     }
 
-    private string? ObjectionTo(Node node, List<Requirement> requirements)
+    private string? RejectionOf(Node node, List<Requirement> requirements)
     {
         if (!node.Description.RunsImages)
             return "the node runs tasks as plain processes";
         if (!surveys.ContainsKey(node.Id))
             return unreachable.GetValueOrDefault(node.Id, "the node is not available");
-        return requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.Objection;
+        return requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.Rejection;
     }
 
     private void RequireFreeName(StateSnapshot state)
@@ -127,11 +127,11 @@ internal sealed class ContainerPlanner(
     }
 
     /// <param name="text">a name or id, optionally after <c>NODE/</c></param>
-    private Requirement Beside(string text)
+    private Requirement NextTo(string text)
     {
         var name = text[(text.LastIndexOf('/') + 1)..];
-        var nodes = Where(survey => survey.Named(name) is not null) is { Count: > 0 } named ? named
-            : Where(survey => name.Length > 0 && survey.HasIdPrefix(name));
+        var nodes = NodesWhere(survey => survey.Named(name) is not null) is { Count: > 0 } named ? named
+            : NodesWhere(survey => name.Length > 0 && survey.HasIdPrefix(name));
         return nodes.Count > 0
             ? new Requirement(nodes, $"container {text} is on another node")
             : throw ApiException.Bad($"No such container: {text}{UnreachableNote}");
@@ -144,14 +144,14 @@ internal sealed class ContainerPlanner(
             NetworkIds.RequireAttachable(network);
             return [];
         }
-        return Where(survey => survey.Networks.Any(local => local.IsNamed(name))) is { Count: > 0 } nodes
+        return NodesWhere(survey => survey.Networks.Any(local => local.IsNamed(name))) is { Count: > 0 } nodes
             ? [new Requirement(nodes, $"network {name} is local to another node")]
             : throw ApiException.Bad($"network {name} not found{UnreachableNote}");
     }
 
     /// <returns>null unless only workers have the image, and it did not come from a registry</returns>
     private Requirement? WithImage(StateSnapshot state) =>
-        Where(survey => survey.Image is not null) is { Count: > 0 } nodes
+        NodesWhere(survey => survey.Image is not null) is { Count: > 0 } nodes
         && nodes.All(node => state.Node(node)?.Spec.Role != NodeRole.Manager
             && surveys[node].Image.Texts("RepoDigests").IsEmpty)
             ? new Requirement(nodes, $"image {request.Image} is only on workers; build or load it on a manager")
@@ -196,7 +196,7 @@ internal sealed class ContainerPlanner(
     /// <summary>From the engines' responses, the stored containers, and the last reports of other nodes.</summary>
     private HashSet<NodeId> NodesWithVolume(StateSnapshot state, string name)
     {
-        var nodes = Where(survey => survey.Volumes.Contains(name));
+        var nodes = NodesWhere(survey => survey.Volumes.Contains(name));
         nodes.UnionWith(state.Standalones.Values.Where(other => other.Volumes.Contains(name)).Select(c => c.NodeId));
         nodes.UnionWith(state.Nodes.Values
             .Where(node => !surveys.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
@@ -224,9 +224,9 @@ internal sealed class ContainerPlanner(
 
     private string UnreachableNote => unreachable.Count == 0 ? "" : $" ({string.Join("; ", unreachable.Values)})";
 
-    private HashSet<NodeId> Where(Func<NodeSurvey, bool> has) =>
+    private HashSet<NodeId> NodesWhere(Func<NodeSurvey, bool> has) =>
         [.. surveys.Where(survey => has(survey.Value)).Select(survey => survey.Key)];
 
-    /// <param name="Objection">the reason for rejecting any other node</param>
-    private sealed record Requirement(HashSet<NodeId> Nodes, string Objection);
+    /// <param name="Rejection">the reason for rejecting any other node</param>
+    private sealed record Requirement(HashSet<NodeId> Nodes, string Rejection);
 }

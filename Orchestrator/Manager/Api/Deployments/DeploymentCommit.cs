@@ -26,7 +26,7 @@ internal sealed class DeploymentCommit
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
         Scratch = new ScratchCluster(manager, isSubmission: true);
         foreach (var ns in _namespaces.Where(HasHistory))
-            Scratch.Apply(DeploymentLifecycle.Settle(Scratch.ContextIn(ns), stack));
+            Scratch.Apply(DeploymentLifecycle.SyncHistory(Scratch.ContextIn(ns), stack));
     }
 
     public ScratchCluster Scratch { get; }
@@ -114,7 +114,7 @@ internal sealed class DeploymentCommit
     {
         var changed = new StackObjects(after, _stack).Services
             .Where(service => before.Service(service.Id)?.Revision != service.Revision).ToList();
-        Warnings.AddRange(changed.SelectMany(service => EscapedRules.Of(service.Spec, before)));
+        Warnings.AddRange(changed.SelectMany(service => BypassedRules.Of(service.Spec, before)));
         Warnings.AddRange(changed.Select(service => OneShots.AwaitedBy(after, service)).OfType<string>().Distinct()
             .Select(running => $"the update waits for {running}"));
     }
@@ -126,7 +126,7 @@ internal sealed class DeploymentCommit
         {
             Namespace = ns,
             Meta = ObjectMeta.New(context.Now),
-            MadeBy = context.State.Access is null ? "" : _manager.Caller.Name,
+            Author = context.State.Access is null ? "" : _manager.Caller.Name,
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
             Deployment = deployment with { StartedAt = context.Now },
         });

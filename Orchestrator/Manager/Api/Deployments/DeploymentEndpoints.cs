@@ -67,7 +67,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
             throw ApiException.Bad("Stack: the name of the stack is required");
         manager.Audit?.Name = $"{stack} (stack)";
         var revision = new StackRevision { Stack = stack, BuiltImages = [.. deployment.BuiltImages ?? []] };
-        for (var attempt = 0; attempt < Proposing.Attempts; attempt++)
+        for (var attempt = 0; attempt < Proposals.Attempts; attempt++)
         {
             var calls = newCalls();
             var commit = new DeploymentCommit(manager, stack, NamespacesOf(calls));

@@ -127,7 +127,7 @@ internal sealed class DryRunRequest(
         // Only the previews can skip admission. The write that follows them is reviewed.
         http.Request.QueryString = new(
             string.Create(CultureInfo.InvariantCulture, $"?skipAdmission=1&version={VersionIn(state)}"));
-        foreach (var (key, value) in Wire.Texts(request.Query))
+        foreach (var (key, value) in Wire.Strings(request.Query))
             http.Request.QueryString = http.Request.QueryString.Add(key, value);
         using var response = new MemoryStream();
         http.Response.Body = response;
@@ -142,7 +142,7 @@ internal sealed class DryRunRequest(
     {
         var permission = endpoint.Metadata.GetRequiredMetadata<Permission>();
         if (!_caller.Has(permission))
-            throw ApiException.Forbidden(_caller.Lacks(permission));
+            throw ApiException.Forbidden(_caller.DenialMessage(permission));
     }
 
     private ulong VersionIn(StateSnapshot state) => request.Action switch

@@ -32,7 +32,7 @@ internal sealed class ScratchCluster : IProposer
     /// <summary>All writes as one transaction, which is rejected if an object that they read has changed.</summary>
     public Transaction Writes => Transaction.Join(_accepted, Start.Index) with { At = Manager.Time.GetUtcNow() };
 
-    public ReconcileContext ContextIn(string space) => new(State.In(space), Manager.Time.GetUtcNow(), Manager.Ids);
+    public ReconcileContext ContextIn(string ns) => new(State.In(ns), Manager.Time.GetUtcNow(), Manager.Ids);
 
     /// <returns>an action that undoes all later writes</returns>
     public Action Checkpoint()

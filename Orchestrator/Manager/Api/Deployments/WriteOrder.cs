@@ -134,7 +134,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
             _refusals.Remove(index);
         }
         catch (Exception e) when (e is not OperationCanceledException
-            && RequestGate.ToApiError(e) is { Code: not ErrorCodes.AdmissionUnavailable } refusal)
+            && RequestMiddleware.ToApiError(e) is { Code: not ErrorCodes.AdmissionUnavailable } refusal)
         {
             undo(); // a write may consist of several transactions
             _refusals[index] = refusal;

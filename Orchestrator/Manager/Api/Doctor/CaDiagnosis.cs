@@ -12,7 +12,7 @@ internal static class CaDiagnosis
         if (CaWrites.PendingNodes(state) is not [_, ..] pending)
             yield break;
         yield return new Finding(
-            Severity.Warn, "ca", $"the CA rotation is waiting for {CaWrites.Some(pending)}",
+            Severity.Warn, "ca", $"the CA rotation is waiting for {CaWrites.Summarize(pending)}",
             state.Cluster!.Rotation is null
                 ? "these nodes still trust the old CA"
                 : "the old CA stays valid, and no host can join, until the rotation is complete",

@@ -30,11 +30,11 @@ internal static class ConnectivityDiagnosis
             found.Add(new(Severity.Error, Check, $"bandwidth limits cannot be applied: {facts.BandwidthError}",
                 "running tasks on this host may exceed their limits, and new tasks with a limit do not start here",
                 "fix the reported problem on this host, or remove the limits"));
-        found.AddRange(facts.Ways.Where(way => way.Longest == 0)
-            .Take(MaxListed).Select(way => OfUnreachable(way, facts.DataPort)));
-        found.AddRange(facts.Ways.Where(way => way.Longest > 0 && way.Longest < facts.TaskMtu)
-            .Take(MaxListed).Select(way => OfMtu(way, facts)));
-        return found.Count > 0 ? found : [new Finding(Severity.Ok, Check, facts.Ways.Length switch
+        found.AddRange(facts.PeerPaths.Where(path => path.MaxPacketSize == 0)
+            .Take(MaxListed).Select(path => OfUnreachable(path, facts.DataPort)));
+        found.AddRange(facts.PeerPaths.Where(path => path.MaxPacketSize > 0 && path.MaxPacketSize < facts.TaskMtu)
+            .Take(MaxListed).Select(path => OfMtu(path, facts)));
+        return found.Count > 0 ? found : [new Finding(Severity.Ok, Check, facts.PeerPaths.Length switch
         {
             0 => "published ports are forwarded to tasks",
             1 => "the tasks of 1 other node are reachable",
@@ -42,27 +42,27 @@ internal static class ConnectivityDiagnosis
         })];
     }
 
-    private static Finding OfUnreachable(PeerPath way, int port) => way.IsHeard
+    private static Finding OfUnreachable(PeerPath path, int port) => path.IsReceived
         ? new Finding(Severity.Error, Check,
-            $"this host's firewall drops incoming traffic on UDP {port} from the node at {way.Address}",
+            $"this host's firewall drops incoming traffic on UDP {port} from the node at {path.Address}",
             "tasks on the two nodes cannot reach each other, and published ports cannot reach that node's tasks",
-            $"allow it: {(way.Address.Contains(':', StringComparison.Ordinal) ? "ip6tables" : "iptables")} -I INPUT "
-            + $"-p udp --dport {port} -s {way.Address} -j ACCEPT, "
-            + $"or ufw allow from {way.Address} to any port {port} proto udp")
+            $"allow it: {(path.Address.Contains(':', StringComparison.Ordinal) ? "ip6tables" : "iptables")} -I INPUT "
+            + $"-p udp --dport {port} -s {path.Address} -j ACCEPT, "
+            + $"or ufw allow from {path.Address} to any port {port} proto udp")
         : new Finding(Severity.Error, Check,
-            $"the node at {way.Address} does not respond on UDP {port}: no packets from it reach this host",
+            $"the node at {path.Address} does not respond on UDP {port}: no packets from it reach this host",
             "tasks on the two nodes cannot reach each other, and published ports cannot reach that node's tasks",
             $"allow UDP {port} from this host on that node, and in firewalls and cloud rules between the two; swarmnet "
             + "doctor on that node shows whether its own firewall drops the traffic");
 
-    private static Finding OfMtu(PeerPath way, NetworkFacts facts) => new(Severity.Error, Check,
+    private static Finding OfMtu(PeerPath path, NetworkFacts facts) => new(Severity.Error, Check,
         string.Create(CultureInfo.InvariantCulture,
-            $"the path to the node at {way.Address} carries task packets of up to {way.Longest} bytes, "
+            $"the path to the node at {path.Address} carries task packets of up to {path.MaxPacketSize} bytes, "
                 + $"but the task MTU is {facts.TaskMtu}"),
         "small responses arrive, but large ones hang",
         "set the network interface of both hosts to the path MTU: ip link set dev eth0 mtu "
-        + SafeMtu(facts.DeviceMtu - facts.TaskMtu + way.Longest).ToString(CultureInfo.InvariantCulture));
+        + SafeMtu(facts.DeviceMtu - facts.TaskMtu + path.MaxPacketSize).ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Rounds down: a bridge passes 4 bytes more than its MTU, to allow for a VLAN tag.</summary>
-    private static int SafeMtu(int longest) => longest / 10 * 10;
+    private static int SafeMtu(int maxPacket) => maxPacket / 10 * 10;
 }

@@ -10,9 +10,9 @@ internal static class ContactDiagnosis
 
     public static IEnumerable<Finding> Of(HostFacts facts)
     {
-        if (facts.LostAddress.Length > 0)
+        if (facts.StaleAddress.Length > 0)
             yield return new(Severity.Warn, "address",
-                $"this manager advertises {facts.LostAddress}, which is not an address of this host",
+                $"this manager advertises {facts.StaleAddress}, which is not an address of this host",
                 "other nodes cannot reach this manager, unless NAT forwards that address",
                 "set \"advertise-addr\" in /etc/swarmnet/swarmnet.json, and run systemctl restart swarmnet\n"
                 + $"on each worker that stays down, {Rejoin}");

@@ -7,7 +7,7 @@ public sealed record DiscoveryFacts
 {
     public required string Url { get; init; }
 
-    public int Addresses { get; init; }
+    public int AddressCount { get; init; }
 
     public string Ignored { get; init; } = "";
 
@@ -61,9 +61,9 @@ internal static class DiscoveryDiagnosis
             Consequence, "check the source, --discovery and --discovery-opt"),
         { Ignored.Length: > 0 } => new Finding(Severity.Warn, Check, $"{facts.Url}: {facts.Ignored}",
             "such entries are ignored", "correct or remove them"),
-        { Addresses: 0 } => new Finding(Severity.Warn, Check, $"{facts.Url} lists no managers",
+        { AddressCount: 0 } => new Finding(Severity.Warn, Check, $"{facts.Url} lists no managers",
             Consequence, "add the managers' addresses; for a store, start the managers with the same --discovery"),
-        { Addresses: 1 } => new Finding(Severity.Ok, Check, $"{facts.Url} lists 1 address"),
-        _ => new Finding(Severity.Ok, Check, $"{facts.Url} lists {facts.Addresses} addresses"),
+        { AddressCount: 1 } => new Finding(Severity.Ok, Check, $"{facts.Url} lists 1 address"),
+        _ => new Finding(Severity.Ok, Check, $"{facts.Url} lists {facts.AddressCount} addresses"),
     };
 }

@@ -20,7 +20,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapGet("/swarmnet/v1/doctor", DiagnoseAsync).AnswersAlways().Requires(Verb.Read, "diagnosis");
+        routes.MapGet("/swarmnet/v1/doctor", DiagnoseAsync).SkipsReadBarrier().Requires(Verb.Read, "diagnosis");
         routes.MapGet("/swarmnet/v1/problems", ListProblemsAsync).Requires(Verb.Read, "service");
     }
 
@@ -29,7 +29,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
 
     private async Task DiagnoseAsync(HttpContext http)
     {
-        var facts = await context.Node.ExamineAsync(http.RequestAborted);
+        var facts = await context.Node.CollectFactsAsync(http.RequestAborted);
         var findings = Diagnosis.Of(facts).Select(FindingMapper.Write).ToList();
         if (context.Manager is { } manager)
         {
@@ -37,7 +37,7 @@ internal sealed class DoctorEndpoints(ApiContext context)
             // The checks of domains repeat the problems of routes and certificates.
             var known = findings.Select(finding => finding.What).ToHashSet(StringComparer.Ordinal);
             var advice = await AdviceAsync(manager, http.RequestAborted);
-            findings.AddRange(advice.Where(finding => !known.Contains(finding.What)).Select(FindingMapper.Write));
+            findings.AddRange(advice.Where(finding => !known.Contains(finding.Summary)).Select(FindingMapper.Write));
         }
         var pluginFindings = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
         findings.AddRange(pluginFindings.Select(FindingMapper.Write));

@@ -14,8 +14,8 @@ internal static class FindingMapper
             Severity.Error => "error",
         },
         Check = finding.Check,
-        What = finding.What,
-        Why = finding.Why.Length > 0 ? finding.Why : null,
+        What = finding.Summary,
+        Why = finding.Detail.Length > 0 ? finding.Detail : null,
         Fix = finding.Fix.Length > 0 ? finding.Fix : null,
     };
 }

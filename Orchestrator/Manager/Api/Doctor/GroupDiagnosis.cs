@@ -16,7 +16,7 @@ internal static class GroupDiagnosis
         OfQuorum(group),
         .. group.LostData.Length > 0 ? [OfLoss(group.LostData)] : (Finding[])[],
         .. group.Peers.Select(OfPeer),
-        .. group.Peers.Where(peer => peer.Answer is not null).Select(peer => OfClock(peer.Address, peer.Answer!)),
+        .. group.Peers.Where(peer => peer.Probe is not null).Select(peer => OfClock(peer.Address, peer.Probe!)),
     ];
 
     private static Finding OfQuorum(GroupFacts group)
@@ -55,25 +55,25 @@ internal static class GroupDiagnosis
                 + (peer.Problem.Length > 0 ? $": {peer.Problem}" : ""),
                 "that manager counts as failed",
                 "check that its daemon is running and that its port is open to this host");
-        return peer.Answer is { ReachesUs: false }
+        return peer.Probe is { ReachesUs: false }
             ? new Finding(Severity.Error, "link",
                 $"the manager at {peer.Address} is reachable, but cannot reach this manager",
                 "that manager cannot vote for this manager or follow it as leader",
                 "open this host's cluster port to that manager, and check this manager's advertised address")
-            : new Finding(Severity.Ok, "link", peer.Answer is null
+            : new Finding(Severity.Ok, "link", peer.Probe is null
                 ? $"the manager at {peer.Address} is reachable"
                 : $"the manager at {peer.Address} is reachable, and can reach this manager");
     }
 
-    private static Finding OfClock(string address, PeerAnswer answer)
+    private static Finding OfClock(string address, PeerAnswer probe)
     {
-        var minSkew = answer.Ahead.Duration() - (answer.RoundTrip / 2);
-        var direction = answer.Ahead > TimeSpan.Zero ? "ahead of" : "behind";
+        var minSkew = probe.ClockOffset.Duration() - (probe.RoundTrip / 2);
+        var direction = probe.ClockOffset > TimeSpan.Zero ? "ahead of" : "behind";
         if (minSkew < SmallSkew)
             return new Finding(Severity.Ok, "clock", $"the clock of {address} is in sync with this host's");
         return new Finding(minSkew < LargeSkew ? Severity.Warn : Severity.Error, "clock",
             string.Create(CultureInfo.InvariantCulture,
-                $"the clock of {address} is {answer.Ahead.Duration().TotalSeconds:0.0} s {direction} this host's"),
+                $"the clock of {address} is {probe.ClockOffset.Duration().TotalSeconds:0.0} s {direction} this host's"),
             "restart delays and displayed times are off by that amount, and certificates may be accepted too early or "
             + "for too long",
             "synchronize both hosts with a time server (chrony, systemd-timesyncd)");

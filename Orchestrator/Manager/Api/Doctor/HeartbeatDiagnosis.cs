@@ -12,7 +12,7 @@ internal static class HeartbeatDiagnosis
         if (cluster is null || cluster.Spec.HeartbeatPeriod != Defaults.HeartbeatPeriod
             || cluster.Spec.Labels.ContainsKey(LabelNames.DownAfter))
             yield break;
-        var current = SilenceLimits.Of(cluster.Spec, nodes: 0).Down;
+        var current = HeartbeatTimeouts.Of(cluster.Spec, nodes: 0).Down;
         var newer = Defaults.NewHeartbeatPeriod * Defaults.HeartbeatGrace;
         yield return new Finding(Severity.Warn, "heartbeat",
             $"a failed node is detected after {current.TotalSeconds:0} s, the default of earlier versions",

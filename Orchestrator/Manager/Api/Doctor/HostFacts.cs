@@ -17,7 +17,7 @@ public sealed record HostFacts
     public DisconnectionFacts? Disconnection { get; init; }
 
     /// <summary>A manager's advertised address, if it does not lead to this host; otherwise empty.</summary>
-    public string LostAddress { get; init; } = "";
+    public string StaleAddress { get; init; } = "";
 
     /// <summary>Set only on a manager.</summary>
     public GroupFacts? Group { get; init; }
@@ -107,10 +107,10 @@ public sealed record PeerFacts
     public string Problem { get; init; } = "";
 
     /// <summary>The probe result; null if the peer was not probed or did not respond.</summary>
-    public PeerAnswer? Answer { get; init; }
+    public PeerAnswer? Probe { get; init; }
 }
 
 /// <param name="ReachesUs">the peer has a connection to this manager</param>
-/// <param name="Ahead">how far the peer's clock is ahead of this host's, assuming symmetric latency</param>
+/// <param name="ClockOffset">how far the peer's clock is ahead of this host's, assuming symmetric latency</param>
 /// <param name="RoundTrip">the probe's round-trip time; the clock offset is accurate to half of it</param>
-public sealed record PeerAnswer(bool ReachesUs, TimeSpan Ahead, TimeSpan RoundTrip);
+public sealed record PeerAnswer(bool ReachesUs, TimeSpan ClockOffset, TimeSpan RoundTrip);

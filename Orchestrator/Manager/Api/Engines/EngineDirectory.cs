@@ -60,7 +60,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
     }
 
     /// <summary>Caches the node of a container or an exec. A full id never moves to another node.</summary>
-    public void Remember(string id, NodeEngine engine)
+    public void CacheNode(string id, NodeEngine engine)
     {
         if (_locations.Count >= MaxLocations)
             _locations.Clear();
@@ -68,7 +68,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
             _locations[id] = node.Id;
     }
 
-    public NodeId? Recall(string id) => _locations.TryGetValue(id, out var node) ? node : null;
+    public NodeId? CachedNode(string id) => _locations.TryGetValue(id, out var node) ? node : null;
 
     public void Dispose()
     {

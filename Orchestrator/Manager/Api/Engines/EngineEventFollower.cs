@@ -19,7 +19,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     /// A task's socket gets both cluster and engine events. swarmnet's own socket gets engine events only on request,
     /// because released clients expect only cluster events.
     /// </summary>
-    public static bool AreWanted(HttpContext http, EngineView view, ListFilters filters) =>
+    public static bool IsRequested(HttpContext http, EngineView view, ListFilters filters) =>
         !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
         && (RawConnection.KindOf(http) != ApiSocketKind.Own || SelectsEngineEvents(http, filters));
 
@@ -37,7 +37,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     /// <summary>Ends when this host's engine disconnects. On a cluster, reconnects until <c>until</c>.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        var until = http.Moment("until") ?? DateTimeOffset.MaxValue;
+        var until = http.Timestamp("until") ?? DateTimeOffset.MaxValue;
         while (context.Engines.For(http) is { IsCluster: true } view && context.Time.GetUtcNow() < until)
         {
             foreach (var engine in view.Engines.Where(engine => !engine.Node!.IsDown))
@@ -45,12 +45,12 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
                     Follow(view, engine, ct);
             await Task.Delay(RescanInterval, context.Time, ct);
         }
-        await EndedAsync();
+        await WaitForReadersAsync();
         if (_followed.Values.Any(followed => followed.Cursor.Error is not null) && !context.Engines.For(http).IsCluster)
             http.Abort();
     }
 
-    public Task EndedAsync() => Task.WhenAll(_followed.Values.Select(followed => followed.Reading));
+    public Task WaitForReadersAsync() => Task.WhenAll(_followed.Values.Select(followed => followed.Reading));
 
     private static bool SelectsEngineEvents(HttpContext http, ListFilters filters)
     {
@@ -73,7 +73,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     {
         try
         {
-            using var request = await engine.RequestAsync(HttpMethod.Get, TargetOf(cursor), http.Version(), ct);
+            using var request = await engine.CreateRequestAsync(HttpMethod.Get, TargetOf(cursor), http.Version(), ct);
             using var response = await engine.SendAsync(request, ct);
             await NodeEngine.RequireSuccessAsync(response, ct);
             cursor.Started.TrySetResult();
@@ -102,9 +102,9 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     {
         if (cursor.Nanoseconds == 0)
             return http.Target();
-        var (seconds, rest) = Math.DivRem(cursor.Nanoseconds + 1, 1_000_000_000);
+        var (seconds, nanoseconds) = Math.DivRem(cursor.Nanoseconds + 1, 1_000_000_000);
         return "/events" + QueryString.Create(http.Request.Query.Where(argument => argument.Key != "since"))
-            .Add("since", $"{seconds}.{rest:D9}").ToUriComponent();
+            .Add("since", $"{seconds}.{nanoseconds:D9}").ToUriComponent();
     }
 
     private static async Task DecorateAsync(EngineView view, NodeEngine engine, JsonNode message, CancellationToken ct)

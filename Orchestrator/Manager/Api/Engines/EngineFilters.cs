@@ -12,7 +12,7 @@ internal static class EngineFilters
     public const string Node = "node";
 
     /// <summary>Compose changes containers to match a list, so it must not get an incomplete one.</summary>
-    public static bool AreOfCompose(ListFilters filters) =>
+    public static bool AreFromCompose(ListFilters filters) =>
         filters["label"].Any(label => label.StartsWith("com.docker.compose.", StringComparison.Ordinal));
 
     /// <summary>The request's path and query for an engine: without the node filter.</summary>

@@ -22,7 +22,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
         IEnumerable<string> names, CancellationToken ct) => (await ReadAsync(RemovalOf(names), ct)).KeptVolumes;
 
-    public async Task<KeptImages> KeptImagesAsync(CancellationToken ct) =>
+    public async Task<UsedImageIndex> KeptImagesAsync(CancellationToken ct) =>
         new((await ReadAsync(new() { RemovesImages = true }, ct)).Images);
 
     public async Task<ImmutableArray<ResolvedVolume>> ResolveAsync(IEnumerable<string> names, CancellationToken ct) =>
@@ -48,7 +48,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     }
 
     /// <summary>Removes the pins of images that are no longer in use, without waiting for their node.</summary>
-    public async Task UnpinAsync(KeptImages kept, IEnumerable<JsonNode> images, CancellationToken ct)
+    public async Task UnpinAsync(UsedImageIndex kept, IEnumerable<JsonNode> images, CancellationToken ct)
     {
         var unused = images.Where(image => kept.UseOf(image) is null).Select(image => image.Text("Id")).ToHashSet();
         if (unused.Count == 0)
@@ -88,7 +88,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         ManagerContext manager, EngineUseRequest request, CancellationToken ct)
     {
         if (request.Removes)
-            await FreshnessGate.ConfirmAsync(manager, ct);
+            await ReadBarrierMiddleware.RunBarrierAsync(manager, ct);
         var state = manager.Store.Current;
         var id = engine == context.Engines.Local ? context.Node.Status.NodeId : engine.Node?.Id;
         return id is { } known && state.Node(known) is { } node ? EngineUses.Of(state, node, request) : null;

@@ -33,7 +33,7 @@ internal sealed class EngineHostEndpoints(ApiContext context)
     private async Task DiskUsageAsync(HttpContext http)
     {
         var (engine, ct) = (context.Engines.For(http).Local, http.RequestAborted);
-        using var request = await engine.RequestAsync(HttpMethod.Get, http.Target(), http.Version(), ct);
+        using var request = await engine.CreateRequestAsync(HttpMethod.Get, http.Target(), http.Version(), ct);
         using var response = await engine.SendAsync(request, ct);
         await NodeEngine.RequireSuccessAsync(response, ct);
         var usage = JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(ct)) ?? new JsonObject();

@@ -71,7 +71,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         }
         var filters = ListFilters.Unchecked(http);
         var target = EngineFilters.TargetOf(http, filters);
-        var (found, _) = await view.Only(filters[EngineFilters.Node])
+        var (found, _) = await view.FilterByNode(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
         var images = found.SelectMany(list => list.Value.Items().Select(image => new EngineImage(list.Engine, image)))
             .GroupBy(copy => copy.Image.Text("Id"))
@@ -196,7 +196,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         {
             try
             {
-                using var request = await engine.RequestAsync(HttpMethod.Post, http.Target(), http.Version(), ct);
+                using var request = await engine.CreateRequestAsync(HttpMethod.Post, http.Target(), http.Version(), ct);
                 request.Headers.TryAddWithoutValidation(AuthHeader, http.Request.Headers[AuthHeader].ToString());
                 return (engine, await ImageCopies.ErrorOfAsync(engine, request, ct));
             }

@@ -17,7 +17,7 @@ namespace Orchestrator.Manager.Api.Engines;
 internal static class EngineProxy
 {
     /// <summary>Hop-by-hop headers, and those that describe this server.</summary>
-    private static readonly HashSet<string> OwnHeaders = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly HashSet<string> SkippedHeaders = new(StringComparer.OrdinalIgnoreCase)
     {
         "Host", "Connection", "Upgrade", "Keep-Alive", "Transfer-Encoding", "TE", "Trailer", "Expect", "Authorization",
         "Date", "Server", "Api-Version", "Docker-Experimental", "Ostype", ApiAuthenticator.TokenHeader,
@@ -70,17 +70,17 @@ internal static class EngineProxy
     private static async Task<HttpRequestMessage> RequestOfAsync(
         NodeEngine engine, HttpContext http, string? target, JsonNode? body)
     {
-        var request = await engine.RequestAsync(
+        var request = await engine.CreateRequestAsync(
             HttpMethod.Parse(http.Request.Method), target ?? http.Target(), http.Version(), http.RequestAborted);
         if (body is not null)
             request.Content = NodeEngine.Body(body);
         else if (http.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true)
         {
-            LongBody.Allow(http);
+            StreamingBody.Allow(http);
             request.Content = new StreamedBody(http.Request.Body);
         }
         foreach (var (name, values) in http.Request.Headers)
-            if (!OwnHeaders.Contains(name) && !request.Headers.TryAddWithoutValidation(name, AsLines(name, values))
+            if (!SkippedHeaders.Contains(name) && !request.Headers.TryAddWithoutValidation(name, AsLines(name, values))
                 && body is null)
                 request.Content?.Headers.TryAddWithoutValidation(name, AsLines(name, values));
         return request;
@@ -97,7 +97,7 @@ internal static class EngineProxy
         var ct = http.RequestAborted;
         http.Response.StatusCode = (int)response.StatusCode;
         foreach (var (name, value) in HeadersOf(response))
-            if (!OwnHeaders.Contains(name))
+            if (!SkippedHeaders.Contains(name))
                 http.Response.Headers.Append(name, value);
         if (HttpMethods.IsHead(http.Request.Method)
             || response.StatusCode is HttpStatusCode.NoContent or HttpStatusCode.NotModified)

@@ -26,7 +26,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     public async Task<JsonNode> ForwardAsync()
     {
         var target = EngineFilters.TargetOf(http, ListFilters.Unchecked(http));
-        using var request = await engine.RequestAsync(HttpMethod.Post, target, http.Version(), _ct);
+        using var request = await engine.CreateRequestAsync(HttpMethod.Post, target, http.Version(), _ct);
         using var response = await engine.SendAsync(request, _ct);
         await NodeEngine.RequireSuccessAsync(response, _ct);
         return JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(_ct)) ?? new JsonObject();
@@ -54,7 +54,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
                 continue;
             if (!DateTimeOffset.TryParse(network.Text("Created"), CultureInfo.InvariantCulture, out var created))
                 created = DateTimeOffset.MaxValue;
-            if (filter.Fits(created, labels) && await TryDeleteAsync($"/networks/{network.Text("Id")}") is not null)
+            if (filter.Matches(created, labels) && await TryDeleteAsync($"/networks/{network.Text("Id")}") is not null)
                 deleted.Add(name);
         }
         return deleted;
@@ -71,7 +71,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             return null;
         var filter = FilterOf("all");
         var names = listed.Where(volume => volume.Text("Driver") == "local" && volume.Map("Options").IsEmpty
-                && filter.Fits(default, volume.Map("Labels")))
+                && filter.Matches(default, volume.Map("Labels")))
             .Select(volume => volume.Text("Name")).Except(kept.Keys).ToArray();
         var sizes = (names.Length == 0 ? null : await DiskUsageAsync("volume")).Field("Volumes").Items()
             .ToLookup(volume => volume.Text("Name"), volume => Math.Max(0, volume.Field("UsageData").Number("Size")));
@@ -94,7 +94,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             return null;
         var (filter, onlyDangling) = (FilterOf("dangling", "until"), Flag(http, "dangling", byDefault: true));
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
-            .Where(image => !onlyDangling || KeptImages.TagsOf(image).Length == 0).ToArray();
+            .Where(image => !onlyDangling || UsedImageIndex.TagsOf(image).Length == 0).ToArray();
         var kept = await _guard.KeptImagesAsync(_ct);
         await _guard.UnpinAsync(kept, selected, _ct);
         if (selected.All(image => kept.UseOf(image) is null))
@@ -102,7 +102,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Select(container => container.Text("ImageID")).ToHashSet();
         var unused = selected.Where(image => kept.UseOf(image) is null && !usedImageIds.Contains(image.Text("Id"))
-            && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels"))).ToArray();
+            && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels"))).ToArray();
         var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
         var deleted = new List<JsonNode>();
         foreach (var name in unused.SelectMany(NamesOf))
@@ -124,7 +124,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var filter = FilterOf("until");
         var unused = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Where(item => item.Text("State") is "created" or "exited" or "dead" && !IsManaged(item.Map("Labels"))
-                && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(item.Number("Created")), item.Map("Labels")))
+                && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(item.Number("Created")), item.Map("Labels")))
             .Select(item => item.Text("Id")).ToArray();
         var sizes = (unused.Length == 0 ? null : await DiskUsageAsync("container")).Field("Containers").Items()
             .ToLookup(item => item.Text("Id"), item => Math.Max(0, item.Number("SizeRw")));
@@ -144,7 +144,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         || labels.ContainsKey("com.docker.swarm.task.id");
 
     /// <summary>Without force, the engine deletes an image with several names only name by name.</summary>
-    private static IEnumerable<string> NamesOf(JsonNode image) => KeptImages.TagsOf(image)
+    private static IEnumerable<string> NamesOf(JsonNode image) => UsedImageIndex.TagsOf(image)
         .Concat(image.Texts("RepoDigests").Where(digest => !digest.StartsWith('<'))).DefaultIfEmpty(image.Text("Id"));
 
     private PruneFilter FilterOf(params string[] keys) =>
@@ -176,7 +176,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     /// <returns>the engine's report; null if the object is gone, or a container uses it</returns>
     private async Task<JsonNode[]?> TryDeleteAsync(string target)
     {
-        using var request = await engine.RequestAsync(HttpMethod.Delete, target, http.Version(), _ct);
+        using var request = await engine.CreateRequestAsync(HttpMethod.Delete, target, http.Version(), _ct);
         using var response = await engine.SendAsync(request, _ct);
         if ((int)response.StatusCode is StatusCodes.Status404NotFound or StatusCodes.Status409Conflict)
             return null;

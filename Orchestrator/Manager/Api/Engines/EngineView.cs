@@ -33,7 +33,7 @@ internal sealed record EngineView(
         .OrderBy(engine => engine.Node!.IsDown).FirstOrDefault();
 
     /// <param name="nodes">host names or ids; none selects all</param>
-    public EngineView Only(IReadOnlyList<string> nodes) => nodes.Count == 0 ? this : this with
+    public EngineView FilterByNode(IReadOnlyList<string> nodes) => nodes.Count == 0 ? this : this with
     {
         Engines =
         [
@@ -48,7 +48,7 @@ internal sealed record EngineView(
     /// </summary>
     /// <exception cref="ApiException">an engine rejects the request</exception>
     public async Task<EngineResults<T>> CallAllAsync<T>(
-        Func<NodeEngine, Task<T>> call, TimeSpan patience, CancellationToken ct)
+        Func<NodeEngine, Task<T>> call, TimeSpan timeout, CancellationToken ct)
     {
         var results = await Task.WhenAll(Engines.Select(async engine =>
         {
@@ -56,7 +56,7 @@ internal sealed record EngineView(
             {
                 if (engine.Node is { IsDown: true } && engine != Clients.Local)
                     throw engine.Unreachable("its node is down");
-                await engine.PingAsync(engine.IsUnresponsive ? RecheckTimeout : patience, ct);
+                await engine.PingAsync(engine.IsUnresponsive ? RecheckTimeout : timeout, ct);
                 return (engine, Value: await call(engine), Error: "");
             }
             catch (ApiException e) when (e.Status >= StatusCodes.Status500InternalServerError)
@@ -73,9 +73,9 @@ internal sealed record EngineView(
     /// <summary>Calls all engines for a list, and names the unreachable nodes in a header.</summary>
     public async Task<EngineResults<T>> ListAsync<T>(HttpContext http, Func<NodeEngine, Task<T>> call)
     {
-        var patience = EngineFilters.AreOfCompose(ListFilters.Unchecked(http)) ? NodeEngine.PingTimeout : ListTimeout;
-        var results = await CallAllAsync(call, patience, http.RequestAborted);
-        results.NameMissing(http);
+        var timeout = EngineFilters.AreFromCompose(ListFilters.Unchecked(http)) ? NodeEngine.PingTimeout : ListTimeout;
+        var results = await CallAllAsync(call, timeout, http.RequestAborted);
+        results.AddUnreachableHeader(http);
         return results;
     }
 
@@ -103,7 +103,7 @@ internal sealed record EngineView(
 internal sealed record EngineResults<T>(
     ImmutableArray<(NodeEngine Engine, T Value)> Found, ImmutableArray<(NodeEngine Engine, string Error)> Missing)
 {
-    public void NameMissing(HttpContext http)
+    public void AddUnreachableHeader(HttpContext http)
     {
         if (!Missing.IsEmpty)
             http.Response.Headers["X-Swarmnet-Unreachable-Nodes"] =

@@ -57,11 +57,11 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     {
         var filters = ListFilters.Unchecked(http);
         var target = EngineFilters.TargetOf(http, filters);
-        var (found, missing) = await view.Only(filters[EngineFilters.Node])
+        var (found, missing) = await view.FilterByNode(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
         var owners = OwnersOf(view, found, isFiltered: filters.Keys.Any(key => key != EngineFilters.Node));
         // Compose compares these names with its containers' mounts, and recreates a container if they differ.
-        var isCompose = EngineFilters.AreOfCompose(filters);
+        var isCompose = EngineFilters.AreFromCompose(filters);
         var placed = new List<JsonNode>();
         foreach (var (engine, list) in found)
             foreach (var volume in list.Field("Volumes").Items())
@@ -127,7 +127,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         {
             var parts = name.Split('/', 2);
             body.Set("Name", parts[^1]);
-            var engine = parts is [var node, _] ? view.Only([node]).Engines[0] : view.Local;
+            var engine = parts is [var node, _] ? view.FilterByNode([node]).Engines[0] : view.Local;
             await engine.ForwardAsync(http, body: body);
             return;
         }
@@ -153,7 +153,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                 return;
             }
             await RequireDriverAsync(view, volume.Driver, ct);
-            await view.Manager.UntilAcceptedAsync(
+            await view.Manager.CommitAsync(
                 state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
         }
         await JsonTree.RespondAsync(
@@ -194,7 +194,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             return;
         }
         if (view.IsCluster && Unplaced(view, text) is not null)
-            await view.Manager.UntilAcceptedAsync(
+            await view.Manager.CommitAsync(
                 _ => Unplaced(view, text) is { } stored ? [Change.Delete(stored)] : [], http.RequestAborted);
         else if (!http.Flag("force") || !results.Missing.IsEmpty)
             throw results.NotFound($"No such volume: {text}");

@@ -64,7 +64,7 @@ internal static class ImageCopies
     /// <summary>Provides the image on the target, if possible without a registry or its credentials.</summary>
     /// <param name="present">the target's image of that name</param>
     /// <returns>the name of the image on the target, which differs only if it is an ID</returns>
-    public static async Task<string> SupplyAsync(
+    public static async Task<string> EnsureImageAsync(
         string name, EngineImage source, NodeEngine target, JsonNode? present, CancellationToken ct)
     {
         var existing = present is null ? null : new EngineImage(target, present);
@@ -81,11 +81,11 @@ internal static class ImageCopies
         var isId = source.Image.Text("Id").Contains(name, StringComparison.Ordinal);
         // The export of a bare repository name would hold all of its tags.
         var exported = isId ? name : Tagged(name);
-        using var export = await source.Engine.RequestAsync(
+        using var export = await source.Engine.CreateRequestAsync(
             HttpMethod.Get, $"{PathOf(exported)}/get", ApiVersions.Newest, ct);
         using var archive = await source.Engine.SendAsync(export, ct);
         await NodeEngine.RequireSuccessAsync(archive, ct);
-        using var load = await target.RequestAsync(HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
+        using var load = await target.CreateRequestAsync(HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
         load.Content = new EngineProxy.StreamedBody(await archive.Content.ReadAsStreamAsync(ct));
         var loaded = name;
         if (await ErrorOfAsync(target, load, RecordId, ct) is { } error)
@@ -109,7 +109,7 @@ internal static class ImageCopies
             if (!ImageName.TryParse(name, out var image) || image.Tag.Length == 0)
                 continue;
             var path = $"{PathOf(name)}/tag?repo={Uri.EscapeDataString(image.Name)}&tag={image.Tag}";
-            using var tag = await engine.RequestAsync(HttpMethod.Post, path, ApiVersions.Newest, http.RequestAborted);
+            using var tag = await engine.CreateRequestAsync(HttpMethod.Post, path, ApiVersions.Newest, http.RequestAborted);
             await ErrorOfAsync(engine, tag, http.RequestAborted); // the load has succeeded in any case
         }
     }
@@ -147,7 +147,7 @@ internal static class ImageCopies
     /// <exception cref="ApiException">a 404, after which the client pulls with its credentials</exception>
     private static async Task PullAsync(string name, NodeEngine engine, CancellationToken ct)
     {
-        using var pull = await engine.RequestAsync(
+        using var pull = await engine.CreateRequestAsync(
             HttpMethod.Post, $"/images/create?fromImage={Uri.EscapeDataString(Tagged(name))}", ApiVersions.Newest, ct);
         if (await ErrorOfAsync(engine, pull, ct) is { } error)
             throw ApiException.Missing($"No such image: {name} ({engine.Name}: {error})");

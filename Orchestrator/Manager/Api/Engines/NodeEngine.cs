@@ -48,7 +48,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     /// <summary>The result of the last network listing.</summary>
     public IReadOnlyList<EngineNetwork> KnownNetworks => _networks;
 
-    public SeenNames ContainerNames { get; } = new();
+    public ContainerNameCache ContainerNames { get; } = new();
 
     public static StringContent Body(JsonNode json) =>
         new(json.ToJsonString(), Encoding.UTF8, new MediaTypeHeaderValue(Respond.JsonType));
@@ -58,7 +58,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     {
         try
         {
-            var version = _version = await WithinAsync(timeout, ReadVersionAsync, ct);
+            var version = _version = await WithTimeoutAsync(timeout, ReadVersionAsync, ct);
             IsUnresponsive = false;
             return version;
         }
@@ -85,7 +85,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
 
     /// <param name="target">escaped path and query, without a version</param>
     /// <param name="version">the client's; the engine gets the nearest one that it accepts</param>
-    public async Task<HttpRequestMessage> RequestAsync(
+    public async Task<HttpRequestMessage> CreateRequestAsync(
         HttpMethod method, string target, int version, CancellationToken ct)
     {
         var newest = await VersionAsync(ct);
@@ -116,9 +116,9 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     /// <exception cref="ApiException">also the engine's own errors, with their status</exception>
     public Task<JsonNode?> CallAsync(
         HttpMethod method, string target, JsonNode? body, CancellationToken ct, int version = ApiVersions.Newest) =>
-        WithinAsync(CallTimeout, async limit =>
+        WithTimeoutAsync(CallTimeout, async limit =>
         {
-            using var request = await RequestAsync(method, target, version, limit);
+            using var request = await CreateRequestAsync(method, target, version, limit);
             request.Content = body is null ? null : Body(body);
             using var response = await SendAsync(request, limit);
             await RequireSuccessAsync(response, limit);
@@ -220,7 +220,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
         }
     }
 
-    private async Task<T> WithinAsync<T>(
+    private async Task<T> WithTimeoutAsync<T>(
         TimeSpan timeout, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
         using var deadline = new CancellationTokenSource(timeout, time);

@@ -18,7 +18,7 @@ internal sealed class EventEndpoints(ApiContext context)
     private async Task StreamAsync(HttpContext http)
     {
         using var writer = new EventWriter(http);
-        if (!EngineEventFollower.AreWanted(http, context.Engines.For(http), ListFilters.Unchecked(http)))
+        if (!EngineEventFollower.IsRequested(http, context.Engines.For(http), ListFilters.Unchecked(http)))
         {
             await context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct));
             return;
@@ -48,7 +48,7 @@ internal sealed class EventEndpoints(ApiContext context)
         {
             await lifetime.CancelAsync();
             await Task.WhenAll(sources).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await engines.EndedAsync();
+            await engines.WaitForReadersAsync();
         }
     }
 
@@ -56,18 +56,18 @@ internal sealed class EventEndpoints(ApiContext context)
         HttpContext http, ManagerContext manager, EventWriter writer, CancellationToken ct)
     {
         var filter = new EventFilter(ListFilters.Of(http, EventFilter.Keys), http.Flag("tasks"));
-        var (since, until) = (http.Moment("since"), http.Moment("until"));
+        var (since, until) = (http.Timestamp("since"), http.Timestamp("until"));
         using var end = EndAt(until, manager.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, end.Token);
-        var place = http.Place("after")
-            ?? (since is null ? EventPlace.Behind(manager.State.Index) : EventPlace.Beginning);
+        var cursor = http.Cursor("after")
+            ?? (since is null ? EventCursor.After(manager.State.Index) : EventCursor.Start);
         await writer.BeginAsync();
         try
         {
-            await foreach (var events in EventStream.FollowAsync(manager, place, stop.Token))
+            await foreach (var events in EventStream.FollowAsync(manager, cursor, stop.Token))
                 await writer.WriteAsync(buffer =>
                 {
-                    foreach (var item in events.Where(item => IsWithin(item, since, until) && filter.Fits(item)))
+                    foreach (var item in events.Where(item => IsWithin(item, since, until) && filter.Matches(item)))
                         Respond.Write(buffer, item, WireJson.Default.EventDto);
                 }, http.RequestAborted);
         }
@@ -88,6 +88,6 @@ internal sealed class EventEndpoints(ApiContext context)
         if (until is not { } end)
             return new CancellationTokenSource();
         var wait = end - time.GetUtcNow();
-        return new CancellationTokenSource(wait > TimeSpan.Zero ? LongWait.Capped(wait) : TimeSpan.Zero, time);
+        return new CancellationTokenSource(wait > TimeSpan.Zero ? LongDelay.Capped(wait) : TimeSpan.Zero, time);
     }
 }

@@ -13,7 +13,7 @@ internal static class EventStream
     /// the time from which the history is complete.
     /// </summary>
     public static async IAsyncEnumerable<IReadOnlyList<EventDto>> FollowAsync(
-        ManagerContext manager, EventPlace place, [EnumeratorCancellation] CancellationToken ct)
+        ManagerContext manager, EventCursor cursor, [EnumeratorCancellation] CancellationToken ct)
     {
         await foreach (var change in manager.Store.WatchAsync(0, ct))
         {
@@ -21,17 +21,17 @@ internal static class EventStream
             // Earlier events belong to a removed namespace of the same name. The default one's row has another key.
             var since = change.Snapshot.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace)?.Meta.CreatedAt
                 ?? DateTimeOffset.MinValue;
-            var next = log.Behind(place).Where(evt => IsVisible(evt, manager.Namespace, since))
+            var next = log.After(cursor).Where(evt => IsVisible(evt, manager.Namespace, since))
                 .Select(EventMapper.Write).ToList();
-            if (log.Forgotten.IsBehind(place))
-                next.Insert(0, EventMapper.Gap(log.ForgottenAt));
-            place = EventPlace.Behind(change.Snapshot.Index);
+            if (log.LastDropped.IsAfter(cursor))
+                next.Insert(0, EventMapper.Gap(log.LastDroppedAt));
+            cursor = EventCursor.After(change.Snapshot.Index);
             if (next.Count > 0)
                 yield return next;
         }
     }
 
-    private static bool IsVisible(ClusterEvent evt, string space, DateTimeOffset since) =>
+    private static bool IsVisible(ClusterEvent evt, string ns, DateTimeOffset since) =>
         evt.Type == StoredKinds.Nodes.Name
-        || (evt.At >= since && evt.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space);
+        || (evt.At >= since && evt.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == ns);
 }

@@ -33,8 +33,8 @@ internal sealed class WatchEndpoint(ApiContext context)
         await Respond.BeginAsync(http, "text/event-stream");
         using var timer = new PeriodicTimer(Interval, manager.Time);
         var (state, group) = (manager.State, manager.Group.Status);
-        await SendAsync(http, WatchMapper.Whole(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
-        var silent = 0;
+        await SendAsync(http, WatchMapper.Snapshot(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
+        var idleTicks = 0;
         while (await timer.WaitForNextTickAsync(ct))
         {
             var change = manager.Store.ChangeSince(state.Index);
@@ -42,7 +42,7 @@ internal sealed class WatchEndpoint(ApiContext context)
             var groupChanged = !next.IsSameAs(group);
             if (change is null && !groupChanged)
             {
-                if (++silent % KeepAliveTicks == 0)
+                if (++idleTicks % KeepAliveTicks == 0)
                     await WriteAsync(http, ": \n\n"u8.ToArray(), manager.Time);
                 continue;
             }
@@ -54,7 +54,7 @@ internal sealed class WatchEndpoint(ApiContext context)
             ];
             await SendAsync(http, WatchMapper.Between(
                 state, latest, keys, Mapper(latest, next), groupChanged, manager.Time.GetUtcNow()), manager.Time);
-            (state, group, silent) = (latest, next, 0);
+            (state, group, idleTicks) = (latest, next, 0);
         }
     }
 

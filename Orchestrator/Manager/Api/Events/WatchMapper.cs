@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Events;
 /// <summary>Builds watch messages: a full snapshot, then the difference for each later state. Pure.</summary>
 internal static class WatchMapper
 {
-    public static WatchDto Whole(StateSnapshot state, NodeMapper nodes, DateTimeOffset now) => new()
+    public static WatchDto Snapshot(StateSnapshot state, NodeMapper nodes, DateTimeOffset now) => new()
     {
         Index = state.Index,
         Whole = true,
@@ -48,7 +48,7 @@ internal static class WatchMapper
             Reserved = Wire.ListOrNull(
                 [.. state.Nodes.Values.Where(node => state.UsageOf(node.Id) != before.UsageOf(node.Id))],
                 node => Reserved(state, node.Id)),
-            Gone = Wire.ListOrNull([.. keys.Select(key => Gone(state, key)).OfType<string>()], key => key),
+            Gone = Wire.ListOrNull([.. keys.Select(key => Removed(state, key)).OfType<string>()], key => key),
             Lists = Wire.ListOrNull(
                 [.. keys.Select(key => ListOf(key.Table)).OfType<string>().Distinct()], kind => kind),
         };
@@ -58,7 +58,7 @@ internal static class WatchMapper
         IReadOnlyCollection<ChangedKey> keys, Table table, Func<string, T?> find)
         where T : class => keys.Where(key => key.Table == table).Select(key => find(key.Key)).OfType<T>();
 
-    private static string? Gone(StateSnapshot state, ChangedKey key) => key.Table switch
+    private static string? Removed(StateSnapshot state, ChangedKey key) => key.Table switch
     {
         Table.Nodes when !state.Nodes.ContainsKey(key.Key) => $"nodes/{key.Key}",
         Table.Services when !state.Services.ContainsKey(key.Key) => $"services/{key.Key}",
@@ -91,9 +91,9 @@ internal static class WatchMapper
             Id = task.Id.Value,
             ServiceId = task.ServiceId.Value,
             Name = state.NameOf(task),
-            NodeId = (task.NodeId ?? task.OnlyNode)?.Value,
-            State = task.Status.CurrentState.Word(),
-            Desired = task.Desired.Word(),
+            NodeId = (task.NodeId ?? task.PinnedNode)?.Value,
+            State = task.Status.CurrentState.Name(),
+            Desired = task.Desired.Name(),
             Since = task.Status.Timestamp,
             Message = Wire.OrNull(task.Status.Notice) ?? Wire.OrNull(task.Status.Message),
             Error = Wire.OrNull(mapper.Problem(task)),

@@ -56,7 +56,7 @@ internal static class DomainDiagnosis
                 findings.Add((host.Route.Host, OfCertificate(host)!));
         }
         return findings.Where(pair => pair.Finding.Severity != Severity.Ok)
-            .ToLookup(pair => pair.Host, pair => $"{pair.Finding.What}: {pair.Finding.Fix}");
+            .ToLookup(pair => pair.Host, pair => $"{pair.Finding.Summary}: {pair.Finding.Fix}");
     }
 
     private static ServiceRoute[] RoutesOf(StateSnapshot state, Service[] services, DateTimeOffset now) =>

@@ -37,7 +37,7 @@ internal static class HostLookup
         string[] names = [.. hosts.Where(host => !DomainName.IsWildcard(host)).Distinct().Take(MaxHosts)];
         using var limit = new CancellationTokenSource(Timeout, manager.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, ct);
-        var answers = await Task.WhenAll(names.Select(async host =>
+        var results = await Task.WhenAll(names.Select(async host =>
         {
             try
             {
@@ -48,7 +48,7 @@ internal static class HostLookup
                 return null;
             }
         }));
-        return names.Zip(answers).Where(pair => pair.Second is not null)
+        return names.Zip(results).Where(pair => pair.Second is not null)
             .ToDictionary(pair => pair.First, pair => pair.Second!, StringComparer.Ordinal);
     }
 }

@@ -47,7 +47,7 @@ internal static class PlacementUpdate
             if (constraint.IsSoft)
                 throw ApiException.Bad($"the gateway cannot have the soft constraint '{text}': remove the ~");
         }
-        return [.. texts.DistinctBy(Constraint.MeaningOf)];
+        return [.. texts.DistinctBy(Constraint.Canonicalize)];
     }
 
     private static void CheckPorts(StateSnapshot state, GatewayPlacement old, GatewayPlacement next, int? apiPort)

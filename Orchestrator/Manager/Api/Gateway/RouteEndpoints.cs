@@ -81,7 +81,7 @@ internal sealed class RouteEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, RouteJson.Wire.GatewaySettingsDto);
         var trusted = Ranges(nameof(request.TrustedProxies), request.TrustedProxies);
         var peers = Ranges(nameof(request.ProxyProtocolPeers), request.ProxyProtocolPeers);
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var (old, now) = (GatewayPorts.SettingsOf(state), manager.Time.GetUtcNow());
             if ((old?.Meta.Version ?? 0) != request.Version.Index)

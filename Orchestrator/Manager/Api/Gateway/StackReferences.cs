@@ -14,7 +14,7 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
     public HashSet<string> Warnings { get; } = [];
 
     /// <summary>Releases before 0.4 send no user agent.</summary>
-    private bool SendsFullNames => manager.UserAgent is UserAgents.Own or "";
+    private bool SendsFullNames => manager.UserAgent is UserAgents.Swarmnet or "";
 
     public ServiceSpec Resolve(ServiceSpec spec)
     {
@@ -52,7 +52,7 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
     {
         var prefixed = $"{stack}_{name}";
         // The prefixes of the stacks "a" and "a_b" overlap.
-        if (find(prefixed) is not { } own || (StackObjects.StackOf(own) ?? stack) != stack)
+        if (find(prefixed) is not { } found || (StackObjects.StackOf(found) ?? stack) != stack)
             return name;
         if (find(name) is null)
             return prefixed;

@@ -32,7 +32,7 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
         if (AccessToken.TryParse(text.ToString()) is null)
             return UserAuthentication.AuthenticateAsync(http, context, text.ToString());
         return new(WebUiTokens.Verify(context, text.ToString()) is { } token
-            ? WebUiTokens.CallerOf(token, token.LooksOnly ? AccessRole.WebUiViewer : AccessRole.WebUiCommand)
+            ? WebUiTokens.CallerOf(token, token.IsReadOnly ? AccessRole.WebUiViewer : AccessRole.WebUiCommand)
                 .In(selected)
             : Caller.Anonymous);
     }
@@ -45,7 +45,7 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
     {
         http.Response.Headers[DeniedHeader] = "true";
         return Respond.ErrorAsync(http, StatusCodes.Status403Forbidden, http.RequiredPermission() is { } permission
-            ? caller.Lacks(permission) + EngineHint(http, permission)
+            ? caller.DenialMessage(permission) + EngineHint(http, permission)
             : "this route declares no permission");
     }
 

@@ -13,7 +13,7 @@ internal static class QueryArguments
     public static string Argument(this HttpContext http, string name) => http.Request.Query[name].ToString();
 
     /// <returns>null if absent</returns>
-    public static DateTimeOffset? Moment(this HttpContext http, string name)
+    public static DateTimeOffset? Timestamp(this HttpContext http, string name)
     {
         var text = http.Argument(name);
         return text.Length == 0 ? null : ParseUnixTime(text)
@@ -28,10 +28,10 @@ internal static class QueryArguments
             : null;
 
     /// <summary>Parses an event cursor; null if absent.</summary>
-    public static EventPlace? Place(this HttpContext http, string name)
+    public static EventCursor? Cursor(this HttpContext http, string name)
     {
         var text = http.Argument(name);
-        return text.Length == 0 ? null : EventPlace.TryParse(text)
+        return text.Length == 0 ? null : EventCursor.TryParse(text)
             ?? throw ApiException.Bad(
                 $"{name}: '{text}' is not a valid event cursor: expected a value such as 48123-0");
     }

@@ -15,14 +15,14 @@ internal static class RequestBody
     public const int Limit = 4 * 1024 * 1024;
 
     /// <summary>Bytes; a longer body needs a permit from <see cref="RequestBodyLimiter"/>.</summary>
-    public const int Small = 64 * 1024;
+    public const int SmallLimit = 64 * 1024;
 
     public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type, int limit = Limit) where T : class
     {
         if (http.Request.ContentLength > limit)
             throw TooLarge(limit);
         using var lease = http.Features.GetRequiredFeature<RequestBodyLimiter>()
-            .None(http.Features.Get<UserSession>()?.Principal.Name);
+            .CreateLease(http.Features.Get<UserSession>()?.Principal.Name);
         var reader = http.Request.BodyReader;
         while (true)
         {
@@ -39,8 +39,8 @@ internal static class RequestBody
                     http.Features.Get<AuditTarget>()?.Requested = RequestedNames.OfBody(body);
                     return body;
                 }
-                if (read.Buffer.Length > Small)
-                    await lease.TakeAsync(http.RequestAborted);
+                if (read.Buffer.Length > SmallLimit)
+                    await lease.AcquireAsync(http.RequestAborted);
                 consumed = read.Buffer.Start;
             }
             finally
@@ -73,14 +73,14 @@ internal static class RequestBody
     /// <summary>Reports the field and position. The parser's own message names internal types.</summary>
     private static string Describe(JsonException e)
     {
-        var where = e.Path is { Length: > 2 } path && path.StartsWith("$.", StringComparison.Ordinal) ? path[2..] : "";
-        var slot = $"line {(e.LineNumber ?? 0) + 1}, byte {e.BytePositionInLine ?? 0}";
+        var location = e.Path is { Length: > 2 } path && path.StartsWith("$.", StringComparison.Ordinal) ? path[2..] : "";
+        var position = $"line {(e.LineNumber ?? 0) + 1}, byte {e.BytePositionInLine ?? 0}";
         var malformed = e.GetType() != typeof(JsonException) || e.InnerException is JsonException;
         if (malformed)
-            return where.Length > 0 ? $"invalid JSON in {where} ({slot})" : $"invalid JSON ({slot})";
-        return where.Length > 0
-            ? $"invalid JSON: {where} has a value of the wrong type or out of range, or is given twice ({slot})"
-            : $"invalid JSON: expected an object ({slot})";
+            return location.Length > 0 ? $"invalid JSON in {location} ({position})" : $"invalid JSON ({position})";
+        return location.Length > 0
+            ? $"invalid JSON: {location} has a value of the wrong type or out of range, or is given twice ({position})"
+            : $"invalid JSON: expected an object ({position})";
     }
 
     private static ApiException TooLarge(int limit) => new(

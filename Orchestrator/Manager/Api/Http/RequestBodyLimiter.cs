@@ -18,29 +18,29 @@ internal sealed class RequestBodyLimiter : IDisposable
     private readonly SemaphoreSlim _free = new(Count);
 
     /// <summary>Users share a fixed number of semaphores, which bounds the memory.</summary>
-    private readonly ConcurrentDictionary<int, SemaphoreSlim> _shares = new();
+    private readonly ConcurrentDictionary<int, SemaphoreSlim> _userPermits = new();
 
     /// <param name="user">null for a local caller</param>
     /// <returns>a handle that holds no permit yet; disposing it releases any permit that it has acquired</returns>
-    public Place None(string? user = null) => new(this, user);
+    public Lease CreateLease(string? user = null) => new(this, user);
 
     public void Dispose()
     {
         _free.Dispose();
-        foreach (var share in _shares.Values)
-            share.Dispose();
+        foreach (var permits in _userPermits.Values)
+            permits.Dispose();
     }
 
-    internal sealed class Place(RequestBodyLimiter limiter, string? user) : IDisposable
+    internal sealed class Lease(RequestBodyLimiter limiter, string? user) : IDisposable
     {
-        private SemaphoreSlim? _share;
+        private SemaphoreSlim? _userPermit;
         private SemaphoreSlim? _permit;
 
         /// <exception cref="ApiException">no permit became free in time</exception>
-        public async ValueTask TakeAsync(CancellationToken ct)
+        public async ValueTask AcquireAsync(CancellationToken ct)
         {
             if (user is not null)
-                _share ??= await WaitAsync(limiter._shares.GetOrAdd(
+                _userPermit ??= await WaitAsync(limiter._userPermits.GetOrAdd(
                     user.GetHashCode(StringComparison.Ordinal) & 0xffff, static _ => new(CountPerUser)), ct);
             _permit ??= await WaitAsync(limiter._free, ct);
         }
@@ -48,8 +48,8 @@ internal sealed class RequestBodyLimiter : IDisposable
         public void Dispose()
         {
             _permit?.Release();
-            _share?.Release();
-            (_permit, _share) = (null, null);
+            _userPermit?.Release();
+            (_permit, _userPermit) = (null, null);
         }
 
         private static async Task<SemaphoreSlim> WaitAsync(SemaphoreSlim permits, CancellationToken ct) =>

@@ -15,7 +15,7 @@ internal static class Respond
     public const string JsonType = "application/json";
 
     /// <summary>Relaxed escaping is safe because these responses are never embedded in HTML.</summary>
-    public static readonly JsonWriterOptions Plain = new()
+    public static readonly JsonWriterOptions WriterOptions = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         SkipValidation = true,
@@ -55,7 +55,7 @@ internal static class Respond
     /// <summary>Writes one JSON value and a newline.</summary>
     public static void Write<T>(PooledBuffer buffer, T value, JsonTypeInfo<T> type)
     {
-        using (var json = new Utf8JsonWriter(buffer, Plain))
+        using (var json = new Utf8JsonWriter(buffer, WriterOptions))
             JsonSerializer.Serialize(json, value, type);
         buffer.GetSpan(1)[0] = (byte)'\n';
         buffer.Advance(1);

@@ -18,9 +18,9 @@ internal static class BuiltImages
     {
         if (manager.Caller.Has(PushAny))
             return;
-        var (state, space) = (manager.State, manager.Caller.Namespace);
-        if (PrivateImages.OwnerOf(image.Text) != space)
-            manager.Require(PushAny, $"{image.Name} is not an image of namespace {space}");
+        var (state, ns) = (manager.State, manager.Caller.Namespace);
+        if (PrivateImages.OwnerOf(image.Text) != ns)
+            manager.Require(PushAny, $"{image.Name} is not an image of namespace {ns}");
         if (state.Access is { AllowedRegistries.IsEmpty: false })
             manager.Require(PushAny, "this cluster restricts registries, so push the image to an allowed registry");
         // An older manager would let other namespaces run the image.
@@ -32,14 +32,14 @@ internal static class BuiltImages
                 ServicePrivileges.RequireControl(manager, state, service);
     }
 
-    /// <param name="space">the stored name of the namespace that has built the image</param>
+    /// <param name="ns">the stored name of the namespace that has built the image</param>
     /// <param name="built">the image name, including its digest</param>
     /// <exception cref="ApiException">the push would move a tag that another namespace uses</exception>
-    public static void RequireOwnTag(StateSnapshot state, string space, ImageName built)
+    public static void RequireUnsharedTag(StateSnapshot state, string ns, ImageName built)
     {
         var tag = PushedReference.TagOf(built);
         if (ImageCatalog.Resolve(state, built.WithoutDigest)?.Name.Digest == built.Digest
-            || !state.Unscoped.Services.Values.Any(other => other.Namespace != space && Uses(other.Spec, tag).Any()))
+            || !state.Unscoped.Services.Values.Any(other => other.Namespace != ns && Uses(other.Spec, tag).Any()))
             return;
         throw ApiException.Conflict(
             $"a service of another namespace uses the image {tag}, and would get this build with its next update. "

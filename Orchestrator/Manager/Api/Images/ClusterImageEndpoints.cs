@@ -81,7 +81,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             throw ApiException.Bad($"Layers: expected at most {ImageConfig.MaxLayers} digests");
         var state = manager.State;
         if (request.IsBuild)
-            BuiltImages.RequireOwnTag(state, manager.Namespace, name);
+            BuiltImages.RequireUnsharedTag(state, manager.Namespace, name);
         var platform = new ImagePlatform(request.Platform?.Architecture ?? "", request.Platform?.Os ?? "", "");
         var probe = new ImageStreamRequest
         {
@@ -104,7 +104,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
-        LongBody.Allow(http);
+        StreamingBody.Allow(http);
         var name = RequirePushed(http.Argument("image"));
         BuiltImages.RequirePush(manager, name);
         var node = Lookups.Node(manager.State, http.Argument("node"));
@@ -133,7 +133,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         if (!ImageName.TryParse(http.Argument("image"), out var name) || name.Digest.Length > 0)
             throw ApiException.Bad($"'{http.Argument("image")}' is not a valid image name: expected NAME[:TAG]");
-        var tag = PushedReference.TagOf(GeneratedTags.OwnBuildFor(manager.State, name) ?? name);
+        var tag = PushedReference.TagOf(GeneratedTags.PrivateBuildFor(manager.State, name) ?? name);
         var nodes = ImageCatalog.Copies(manager.State).Where(IsTagged).Select(copy => copy.Node)
             .DistinctBy(node => node.Id).ToList();
         if (nodes.Count == 0)

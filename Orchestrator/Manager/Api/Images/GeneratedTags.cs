@@ -18,7 +18,7 @@ internal static class GeneratedTags
     /// <returns>null if the name was not pushed</returns>
     public static RegistryImage? Find(StateSnapshot state, ImageName name)
     {
-        if (OwnBuildFor(state, name) is { } build)
+        if (PrivateBuildFor(state, name) is { } build)
             return ImageCatalog.Find(state, build);
         var latest = ImageCatalog.Find(state, name);
         if (latest is null || name.Digest.Length > 0 || state.Scope is null)
@@ -42,7 +42,7 @@ internal static class GeneratedTags
         var builds = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var image in spec.Template.AllImages())
         {
-            if (!ImageName.TryParse(image, out var name) || OwnBuildFor(state, name) is not { } build
+            if (!ImageName.TryParse(image, out var name) || PrivateBuildFor(state, name) is not { } build
                 || stored?.Template.AllImages().Contains(image) == true)
                 continue;
             if (HasHostOrApiAccess(state, spec) && !IsFromTrustedAuthor(state, build))
@@ -62,10 +62,10 @@ internal static class GeneratedTags
 
     /// <summary>The namespace's build, unless the unprefixed tag was pushed for this namespace later.</summary>
     /// <returns>the private name with its digest; null if the name does not mean such a build</returns>
-    public static ImageName? OwnBuildFor(StateSnapshot state, ImageName name)
+    public static ImageName? PrivateBuildFor(StateSnapshot state, ImageName name)
     {
-        if (state.Scope is not { } space || PrivateNameOf(space, name) is not { } own
-            || ImageCatalog.Resolve(state, own) is not { } build)
+        if (state.Scope is not { } ns || PrivateNameOf(ns, name) is not { } privateName
+            || ImageCatalog.Resolve(state, privateName) is not { } build)
             return null;
         var shared = ImageCatalog.Resolve(state, name);
         if (shared is null)
@@ -78,9 +78,9 @@ internal static class GeneratedTags
     }
 
     /// <summary>No registry image is hidden: Docker Hub's official names have no underscore.</summary>
-    /// <param name="space">the stored name</param>
+    /// <param name="ns">the stored name</param>
     /// <returns>null if the name does not have the form of a generated tag</returns>
-    public static ImageName? PrivateNameOf(string space, ImageName name)
+    public static ImageName? PrivateNameOf(string ns, ImageName name)
     {
         if (!name.Name.Contains('_', StringComparison.Ordinal) || name.Tag is not ("" or "latest"))
             return null;
@@ -88,8 +88,8 @@ internal static class GeneratedTags
         if (tag.Contains('/', StringComparison.Ordinal) || PrivateImages.OwnerOf(tag) is not null)
             return null;
         var digest = name.Digest.Length > 0 ? $"@{name.Digest}" : "";
-        return ImageName.TryParse(PrivateImages.NameOf(Namespaces.FromStored(space), tag) + digest, out var own)
-            ? own
+        return ImageName.TryParse(PrivateImages.NameOf(Namespaces.FromStored(ns), tag) + digest, out var privateName)
+            ? privateName
             : null;
     }
 

@@ -40,6 +40,6 @@ internal static class LastOutput
 
     /// <summary>The output of a terminal arrives in chunks of several lines.</summary>
     private static IEnumerable<string> LinesOf(LogLine line) => Encoding.UTF8.GetString(line.Text.Span)
-        .Split('\n', '\r').Select(text => InertText.Of(text).TrimEnd()).Where(text => text.Length > 0)
+        .Split('\n', '\r').Select(text => SanitizedText.Of(text).TrimEnd()).Where(text => text.Length > 0)
         .Select(text => text.Length > MaxLineLength ? $"{text[..MaxLineLength]}…" : text);
 }

@@ -17,8 +17,8 @@ internal sealed class LogEndpoints(ApiContext context)
         MapLogs("/tasks/{id}/logs", TaskAsync);
         MapLogs("/swarmnet/v1/stacks/{id}/logs", StackAsync);
 
-        void MapLogs(string path, Func<HttpContext, ManagerContext, CancellationToken, Task> answer) => routes.MapGet(
-            path, http => context.WhileManagerAsync(http, (manager, ct) => answer(http, manager, ct)))
+        void MapLogs(string path, Func<HttpContext, ManagerContext, CancellationToken, Task> handler) => routes.MapGet(
+            path, http => context.WhileManagerAsync(http, (manager, ct) => handler(http, manager, ct)))
             .Requires(Verb.Read, "log");
     }
 
@@ -51,9 +51,9 @@ internal sealed class LogEndpoints(ApiContext context)
         ContainerChoice.Require(
             state, services.SelectMany(service => state.TasksOf(service).Values),
             services.Select(state.Service).OfType<Service>(), options.Container);
-        var log = new ServiceLog(manager, services, options) { Only = http.Argument("task") };
+        var log = new ServiceLog(manager, services, options) { Filter = http.Argument("task") };
         if (!options.Follow && !log.HasTasks)
-            throw ApiException.Missing($"no task matches this slot, node or ID prefix: {log.Only}");
+            throw ApiException.Missing($"no task matches this slot, node or ID prefix: {log.Filter}");
         return Response(http, manager, tty, options).SendAsync(log.ReadAsync(ct), ct);
     }
 
@@ -70,13 +70,13 @@ internal sealed class LogEndpoints(ApiContext context)
     private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogOptions options)
     {
         tty &= !options.SelectsContainers; // the containers' TTY settings may differ, so their lines are always framed
-        var shape = new LogShape(!tty, http.Flag("timestamps"), http.Flag("details"))
+        var format = new LogFrameFormat(!tty, http.Flag("timestamps"), http.Flag("details"))
         {
             NamesContainers = options.SelectsContainers,
         };
         var search = LogSearch.Of(http);
         return tty && search is not null
             ? throw ApiException.Bad("cannot search this log: terminal output (--tty) is not split into lines")
-            : new LogResponse(http, manager.Store, shape, search, options.Follow);
+            : new LogResponse(http, manager.Store, format, search, options.Follow);
     }
 }

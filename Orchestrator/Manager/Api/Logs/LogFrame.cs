@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Api.Logs;
 /// <summary>The output format that the client requested.</summary>
 /// <param name="Framed">false for a TTY, whose bytes are sent raw</param>
 /// <param name="Details">puts node, service and task ids before the text, for the CLI's line prefix</param>
-internal readonly record struct LogShape(bool Framed, bool Timestamps, bool Details)
+internal readonly record struct LogFrameFormat(bool Framed, bool Timestamps, bool Details)
 {
     /// <summary>The details include the container name.</summary>
     public bool NamesContainers { get; init; }
@@ -23,10 +23,10 @@ internal static class LogFrame
     /// <summary>Nine fractional digits, of which .NET timestamps provide seven.</summary>
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'00Z '";
 
-    public static void Write(PooledBuffer output, LogLine line, ServiceTask? task, LogShape shape)
+    public static void Write(PooledBuffer output, LogLine line, ServiceTask? task, LogFrameFormat format)
     {
-        var prefix = Encoding.UTF8.GetBytes(Prefix(line, task, shape));
-        if (shape.Framed)
+        var prefix = Encoding.UTF8.GetBytes(Prefix(line, task, format));
+        if (format.Framed)
             Header(output, line.Stream, prefix.Length + line.Text.Length);
         output.Write(prefix);
         output.Write(line.Text.Span);
@@ -40,16 +40,16 @@ internal static class LogFrame
         output.Write(text);
     }
 
-    private static string Prefix(LogLine line, ServiceTask? task, LogShape shape)
+    private static string Prefix(LogLine line, ServiceTask? task, LogFrameFormat format)
     {
-        var time = shape.Timestamps
+        var time = format.Timestamps
             ? line.Timestamp.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)
             : "";
-        return shape.Details
+        return format.Details
             ? $"{time}com.docker.swarm.node.id={task?.NodeId?.Value},"
                 + $"com.docker.swarm.service.id={task?.ServiceId.Value},"
                 + $"com.docker.swarm.task.id={line.TaskId.Value}"
-                + (shape.NamesContainers ? $",com.docker.swarm.container.name={line.Container} " : " ")
+                + (format.NamesContainers ? $",com.docker.swarm.container.name={line.Container} " : " ")
             : time;
     }
 

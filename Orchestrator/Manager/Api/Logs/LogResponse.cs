@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Logs;
 
 /// <summary>Streams log lines. Sends the headers at once, batches the lines, and flushes before waiting.</summary>
 /// <param name="search">null selects all lines; TTY output has no lines and cannot be searched</param>
-internal sealed class LogResponse(HttpContext http, StateStore store, LogShape shape, LogSearch? search, bool follow)
+internal sealed class LogResponse(HttpContext http, StateStore store, LogFrameFormat format, LogSearch? search, bool follow)
 {
     private const string FramedType = "application/vnd.docker.multiplexed-stream";
     private const string RawType = "application/vnd.docker.raw-stream";
@@ -19,15 +19,15 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
     public async Task SendAsync(IAsyncEnumerable<LogLine> lines, CancellationToken ct)
     {
         var typed = (http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest) >= ApiVersions.TypedLogs;
-        await Respond.BeginAsync(http, shape.Framed && typed ? FramedType : RawType);
+        await Respond.BeginAsync(http, format.Framed && typed ? FramedType : RawType);
         using var buffer = new PooledBuffer();
         // A terminal's output has no lines.
-        await using var source = (shape.Framed ? LongLines.JoinAsync(lines, ct) : lines).GetAsyncEnumerator(ct);
+        await using var source = (format.Framed ? LongLines.JoinAsync(lines, ct) : lines).GetAsyncEnumerator(ct);
         while (await NextAsync(source, buffer, ct))
-            if (search?.Fits(source.Current) != false)
+            if (search?.Matches(source.Current) != false)
                 Write(buffer, source.Current);
         // Docker's error frame has no fields, so clients recognize this one by its prefix.
-        if (_problems.Count > 0 && shape.Framed)
+        if (_problems.Count > 0 && format.Framed)
             LogFrame.WriteError(buffer, $"incomplete log: {string.Join("; ", _problems)}");
         await FlushAsync(buffer, ct);
     }
@@ -55,16 +55,16 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
     /// </summary>
     private void Write(PooledBuffer buffer, LogLine line)
     {
-        if (shape.NamesContainers && line.Container.Length == 0)
+        if (format.NamesContainers && line.Container.Length == 0)
         {
             var state = store.Current;
             if (state.Task(line.TaskId) is { } task)
                 line = line with { Container = ContainerChoice.MainName(state, task) };
         }
         if (line.Stream != LogStream.System)
-            LogFrame.Write(buffer, line, TaskOf(line), shape);
+            LogFrame.Write(buffer, line, TaskOf(line), format);
         else if (follow)
-            LogFrame.Write(buffer, line with { Stream = LogStream.Stderr }, TaskOf(line), shape);
+            LogFrame.Write(buffer, line with { Stream = LogStream.Stderr }, TaskOf(line), format);
         else if (_problems.Count < MaxProblems)
             _problems.Add($"{NameOf(line)}: {System.Text.Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')}");
     }

@@ -11,14 +11,14 @@ internal sealed class LogSearch(byte[] substring, Regex? regex, DateTimeOffset? 
     /// <returns>null if the request has no filter</returns>
     public static LogSearch? Of(HttpContext http)
     {
-        var (text, pattern, until) = (http.Argument("grep"), http.Argument("regex"), http.Moment("until"));
+        var (text, pattern, until) = (http.Argument("grep"), http.Argument("regex"), http.Timestamp("until"));
         return text.Length == 0 && pattern.Length == 0 && until is null
             ? null
             : new LogSearch(Encoding.UTF8.GetBytes(text), pattern.Length == 0 ? null : Compile(pattern), until);
     }
 
     /// <summary>System lines, which explain why a log is incomplete, always match.</summary>
-    public bool Fits(LogLine line) => line.Stream == LogStream.System
+    public bool Matches(LogLine line) => line.Stream == LogStream.System
         || ((end is null || line.Timestamp <= end)
             && line.Text.Span.IndexOf(substring) >= 0
             && regex?.IsMatch(Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')) != false);

@@ -23,8 +23,8 @@ internal sealed class LongLines
         await foreach (var piece in pieces.WithCancellation(ct))
             if (lines.Add(piece) is { } line)
                 yield return line;
-        foreach (var rest in lines._open.Values)
-            yield return rest.ToLine();
+        foreach (var unfinished in lines._open.Values)
+            yield return unfinished.ToLine();
     }
 
     /// <returns>null while the line is incomplete</returns>
@@ -44,14 +44,14 @@ internal sealed class LongLines
             return null;
         _openBytes -= open.Text.Length;
         _open.Remove(key);
-        return ends ? open.ToLine() : Cut(key, open);
+        return ends ? open.ToLine() : Split(key, open);
     }
 
     /// <summary>Splits an overlong line at a character boundary. The rest starts a new line.</summary>
-    private LogLine Cut(Source key, OpenLine open)
+    private LogLine Split(Source key, OpenLine open)
     {
         var line = open.ToLine();
-        var length = WholeCharacters(line.Text.Span);
+        var length = CompleteLength(line.Text.Span);
         var next = new OpenLine(line);
         next.Text.Write(line.Text.Span[length..]);
         _openBytes += next.Text.Length;
@@ -60,15 +60,15 @@ internal sealed class LongLines
     }
 
     /// <summary>The length without a trailing incomplete UTF-8 sequence.</summary>
-    private static int WholeCharacters(ReadOnlySpan<byte> text)
+    private static int CompleteLength(ReadOnlySpan<byte> text)
     {
-        for (var behind = 1; behind <= Math.Min(4, text.Length); behind++)
+        for (var fromEnd = 1; fromEnd <= Math.Min(4, text.Length); fromEnd++)
         {
-            var lead = text[^behind];
+            var lead = text[^fromEnd];
             if (lead is >= 0x80 and < 0xC0)
                 continue; // continuation byte
             var length = lead switch { < 0x80 => 1, < 0xE0 => 2, < 0xF0 => 3, _ => 4 };
-            return length > behind ? text.Length - behind : text.Length;
+            return length > fromEnd ? text.Length - fromEnd : text.Length;
         }
         return text.Length; // not UTF-8
     }

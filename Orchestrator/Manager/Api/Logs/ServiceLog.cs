@@ -20,16 +20,16 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
 
     /// <summary>Selects tasks by slot, task id prefix or node; empty selects all.</summary>
-    public string Only { get; init; } = "";
+    public string Filter { get; init; } = "";
 
-    /// <summary>False if <see cref="Only"/> matches no task, which may be a typo.</summary>
-    public bool HasTasks => Only.Length == 0 || TasksIn(manager.State).Any(IsWanted);
+    /// <summary>False if <see cref="Filter"/> matches no task, which may be a typo.</summary>
+    public bool HasTasks => Filter.Length == 0 || TasksIn(manager.State).Any(IsSelected);
 
     public async IAsyncEnumerable<LogLine> ReadAsync([EnumeratorCancellation] CancellationToken ct)
     {
         if (!options.Follow)
         {
-            await foreach (var line in manager.ReadLogsAsync(All(manager.State), options, ct))
+            await foreach (var line in manager.ReadLogsAsync(TakeAll(manager.State), options, ct))
                 yield return line;
             yield break;
         }
@@ -49,7 +49,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         }
     }
 
-    private IReadOnlyList<ServiceTask> All(StateSnapshot state) => TakeNew(state, TasksIn(state));
+    private IReadOnlyList<ServiceTask> TakeAll(StateSnapshot state) => TakeNew(state, TasksIn(state));
 
     private IEnumerable<ServiceTask> TasksIn(StateSnapshot state) =>
         services.SelectMany(service => state.TasksOf(service).Values);
@@ -77,7 +77,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     private async Task StartReadersAsync(List<Task> readers, CancellationTokenSource stop)
     {
         var first = manager.State;
-        readers.Add(PumpAsync(All(first), options, stop));
+        readers.Add(PumpAsync(TakeAll(first), options, stop));
         var fromStart = options with { Tail = -1, Since = null };
         await foreach (var change in manager.Store.WatchAsync(first.Index, stop.Token))
         {
@@ -115,19 +115,19 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     /// <summary>The selected tasks that have a log and no reader yet. Marks them as known.</summary>
     private IReadOnlyList<ServiceTask> TakeNew(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
     [
-        .. tasks.Where(task => HasLog(task) && IsWanted(task) && ContainerChoice.Has(state, task, options.Container)
+        .. tasks.Where(task => HasLog(task) && IsSelected(task) && ContainerChoice.Has(state, task, options.Container)
             && _known.Add(task.Key)),
     ];
 
-    private bool IsWanted(ServiceTask task) => Only.Length == 0
-        || Only == task.Slot.ToString(CultureInfo.InvariantCulture) || MatchesIdPrefix(task) || MatchesNode(task);
+    private bool IsSelected(ServiceTask task) => Filter.Length == 0
+        || Filter == task.Slot.ToString(CultureInfo.InvariantCulture) || MatchesIdPrefix(task) || MatchesNode(task);
 
     /// <summary>A number always selects a slot, never an id.</summary>
     private bool MatchesIdPrefix(ServiceTask task) =>
-        !Only.All(char.IsAsciiDigit) && task.Key.StartsWith(Only, StringComparison.Ordinal);
+        !Filter.All(char.IsAsciiDigit) && task.Key.StartsWith(Filter, StringComparison.Ordinal);
 
     private bool MatchesNode(ServiceTask task) =>
-        task.NodeId is { } node && (node.Value == Only || manager.State.Node(node)?.Description.Hostname == Only);
+        task.NodeId is { } node && (node.Value == Filter || manager.State.Node(node)?.Description.Hostname == Filter);
 
     /// <summary>An init container has a log even if the main container never starts.</summary>
     private bool HasLog(ServiceTask task) => task.NodeId is not null

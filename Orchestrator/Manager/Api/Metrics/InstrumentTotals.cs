@@ -17,7 +17,7 @@ internal sealed class InstrumentTotals(Instrument instrument)
     /// <param name="labels">none for a counter, one at most for a histogram</param>
     public void Add(double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
-        var series = labels.IsEmpty ? _unlabelled ?? First() : Of(labels[0]);
+        var series = labels.IsEmpty ? _unlabelled ?? CreateUnlabelled() : Of(labels[0]);
         series.Add(value, BucketOf(value));
     }
 
@@ -35,7 +35,7 @@ internal sealed class InstrumentTotals(Instrument instrument)
             text.Add(histogram, _bounds, series.Counts, series.Sum, series.Labels);
     }
 
-    private Series First() =>
+    private Series CreateUnlabelled() =>
         Interlocked.CompareExchange(ref _unlabelled, new Series([], _bounds.Count + 1), null) ?? _unlabelled;
 
     private Series Of(KeyValuePair<string, object?> label)

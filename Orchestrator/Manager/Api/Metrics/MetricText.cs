@@ -43,10 +43,10 @@ internal sealed class MetricText(PooledBuffer buffer)
         IReadOnlyList<double> bounds, long[] counts, double sum, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
         var total = 0L;
-        for (var at = 0; at < counts.Length; at++)
+        for (var index = 0; index < counts.Length; index++)
         {
-            total += counts[at];
-            var bound = at < bounds.Count ? bounds[at].ToString(CultureInfo.InvariantCulture) : "+Inf";
+            total += counts[index];
+            var bound = index < bounds.Count ? bounds[index].ToString(CultureInfo.InvariantCulture) : "+Inf";
             Sample(_current, "_bucket", labels, bound, total);
         }
         Sample(_current, "_sum", labels, "", sum);

@@ -33,11 +33,11 @@ internal sealed class MetricsReport : IDisposable
     }
 
     /// <summary>Samples the tasks and the proxies; the instruments report the last sample.</summary>
-    public Task LookAsync(CancellationToken ct) => Task.WhenAll(_tasks.LookAsync(ct), _traffic.LookAsync(ct));
+    public Task SampleAsync(CancellationToken ct) => Task.WhenAll(_tasks.SampleAsync(ct), _traffic.SampleAsync(ct));
 
     public async Task WriteAsync(PooledBuffer buffer, CancellationToken ct)
     {
-        await LookAsync(ct);
+        await SampleAsync(ct);
         var text = new MetricText(buffer);
         foreach (var totals in _totals.Values.OrderBy(totals => totals.Name, StringComparer.Ordinal))
             totals.Write(text);

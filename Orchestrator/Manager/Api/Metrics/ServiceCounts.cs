@@ -4,10 +4,10 @@ using Orchestrator.Manager.Api.Services;
 namespace Orchestrator.Manager.Api.Metrics;
 
 /// <summary>Task counts of a service, shared by several gauges.</summary>
-/// <param name="Wanted">null for a job, whose completed tasks must not look missing</param>
+/// <param name="Desired">null for a job, whose completed tasks must not look missing</param>
 /// <param name="Running">null for a job</param>
 /// <param name="Failures">the highest number of consecutive failures of any task</param>
-internal sealed record ServiceCount(ServiceSpec Spec, long? Wanted, long? Running, long Failures)
+internal sealed record ServiceCount(ServiceSpec Spec, long? Desired, long? Running, long Failures)
 {
     public required ImmutableArray<KeyValuePair<TaskState, int>> ByState { get; init; }
 }

@@ -32,7 +32,7 @@ internal static class StateGauges
         Add("swarmnet_service_tasks", "Tasks of the service by state, including finished tasks in the history",
             state => services.Of(state).SelectMany(TasksByState));
         Add("swarmnet_service_wanted_tasks", "Desired number of tasks of the service; not reported for jobs",
-            state => OfEach(services.Of(state), service => service.Wanted));
+            state => OfEach(services.Of(state), service => service.Desired));
         Add("swarmnet_service_running_tasks", "Running tasks of the service that are meant to keep running",
             state => OfEach(services.Of(state), service => service.Running));
         Add("swarmnet_service_failures", "Highest number of consecutive failures among the service's tasks",
@@ -77,24 +77,24 @@ internal static class StateGauges
     {
         var counts = state.Nodes.Values.CountBy(node => node.Status.State).ToDictionary();
         return Enum.GetValues<NodeState>().Select(value =>
-            new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Word())));
+            new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Name())));
     }
 
     private static IEnumerable<Measurement<long>> Tasks(StateSnapshot state)
     {
         var counts = state.Tasks.Values.CountBy(task => task.Status.State).ToDictionary();
         return Enum.GetValues<TaskState>().Select(value =>
-            new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Word())));
+            new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Name())));
     }
 
     private static IEnumerable<Measurement<long>> NodesByName(StateSnapshot state) => state.Nodes.Values.Select(node =>
         new Measurement<long>(
             node.Status.State == NodeState.Ready ? 1 : 0,
             Label("node_id", node.Id.Value), Label("node", node.Description.Hostname),
-            Label("role", node.Spec.Role.Word())));
+            Label("role", node.Spec.Role.Name())));
 
     private static IEnumerable<Measurement<long>> TasksByState(ServiceCount service) => service.ByState.Select(count =>
-        new Measurement<long>(count.Value, [.. LabelsOf(service.Spec), Label("state", count.Key.Word())]));
+        new Measurement<long>(count.Value, [.. LabelsOf(service.Spec), Label("state", count.Key.Name())]));
 
     private static IEnumerable<Measurement<long>> OfEach(
         ImmutableArray<ServiceCount> services, Func<ServiceCount, long?> read) =>
@@ -108,11 +108,11 @@ internal static class StateGauges
         let update = service.UpdateStatus
         where update is not null
         select new Measurement<long>(
-            1, [.. LabelsOf(service.Spec), Label("state", update.State.Word())]);
+            1, [.. LabelsOf(service.Spec), Label("state", update.State.Name())]);
 
     private static KeyValuePair<string, object?>[] LabelsOf(ServiceSpec spec) => LabelsOf(spec.Namespace, spec.Name);
 
     /// <summary>The series of the default namespace have no <c>namespace</c> label.</summary>
-    public static KeyValuePair<string, object?>[] LabelsOf(string space, string service) =>
-        space.Length == 0 ? [Label("service", service)] : [Label("namespace", space), Label("service", service)];
+    public static KeyValuePair<string, object?>[] LabelsOf(string ns, string service) =>
+        ns.Length == 0 ? [Label("service", service)] : [Label("namespace", ns), Label("service", service)];
 }

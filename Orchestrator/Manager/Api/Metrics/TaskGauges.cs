@@ -9,7 +9,7 @@ internal sealed class TaskGauges
     private const double Second = 1_000_000_000;
 
     private readonly ApiContext _context;
-    private volatile TaskUse[] _last = [];
+    private volatile TaskResourceUsage[] _last = [];
 
     public TaskGauges(Meter meter, ApiContext context)
     {
@@ -34,7 +34,7 @@ internal sealed class TaskGauges
     }
 
     /// <summary>Samples the tasks; the gauges report the last sample.</summary>
-    public async Task LookAsync(CancellationToken ct) => _last = [.. await _context.Node.ReadUseAsync(ct)];
+    public async Task SampleAsync(CancellationToken ct) => _last = [.. await _context.Node.ReadUsageAsync(ct)];
 
     private IEnumerable<Measurement<T>> Each<T>(Func<ContainerStats, T?> read)
         where T : struct

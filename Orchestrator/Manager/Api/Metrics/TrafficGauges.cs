@@ -40,7 +40,7 @@ internal sealed class TrafficGauges
     private KeyValuePair<string, object?> Node => Label("node", _context.Node.Engine.Hostname);
 
     /// <summary>Reads the proxies; the instruments report the last reading.</summary>
-    public async Task LookAsync(CancellationToken ct) => _last = await _context.Node.ReadTrafficAsync(ct);
+    public async Task SampleAsync(CancellationToken ct) => _last = await _context.Node.ReadTrafficAsync(ct);
 
     /// <summary>.NET has no observable histogram, so this one bypasses the meter.</summary>
     public void WriteDurations(MetricText text)

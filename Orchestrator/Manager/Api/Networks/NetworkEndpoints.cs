@@ -167,7 +167,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         string[] names = [.. http.Request.Query["namespace"].OfType<string>()];
-        return manager.UntilAcceptedAsync(
+        return manager.CommitAsync(
             state => decide(state.In(manager.Namespace), http.RouteText("id"), names), http.RequestAborted)
             .ThenEmptyAsync(http);
     }
@@ -184,7 +184,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var engines = await EnginesToPruneAsync(http, nodes);
         ImmutableArray<string> removed = [];
         if (nodes.Count == 0 && (context.Node.Status.Role != LocalNodeRole.Worker || engines.IsEmpty))
-            removed = await NetworkWrites.PruneAsync(context.RequireManager(http), filter.Fits, http.RequestAborted);
+            removed = await NetworkWrites.PruneAsync(context.RequireManager(http), filter.Matches, http.RequestAborted);
         foreach (var engine in engines)
             removed = removed.AddRange(await new EnginePrune(http, context, engine).NetworksAsync(filter));
         await Respond.JsonAsync(http, new NetworkPruneResponseDto { NetworksDeleted = Wire.OrNull(removed) },
@@ -200,7 +200,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             throw ApiException.Forbidden(
                 "the filter 'node' needs the permission \"create container\", and the namespace default");
         var view = context.Engines.For(http);
-        return view.IsCluster ? view.Only(nodes).Engines : [view.Local];
+        return view.IsCluster ? view.FilterByNode(nodes).Engines : [view.Local];
     }
 
     /// <summary>This host's engine, for requests that must also succeed without it.</summary>

@@ -15,13 +15,13 @@ internal static class NetworkList
         StateSnapshot? state, IReadOnlyList<NetworkDto> local, HttpContext http) =>
         Filter(state, PredefinedNetworks.All.Concat(local), http);
 
-    /// <param name="own">all networks of this node's engine that are not the cluster's</param>
-    public static IEnumerable<NetworkDto> Filter(StateSnapshot? state, IEnumerable<NetworkDto> own, HttpContext http)
+    /// <param name="local">all networks of this node's engine that are not the cluster's</param>
+    public static IEnumerable<NetworkDto> Filter(StateSnapshot? state, IEnumerable<NetworkDto> local, HttpContext http)
     {
         var filters = ListFilters.Of(http, "name", "id", "driver", "scope", "type", "label", "dangling");
         var (names, ids) = (Patterns(filters["name"]), Patterns(filters["id"]));
         var inUse = state is null ? null : new InUse(state);
-        var predefined = own.ToLookup(network => NodeNetworks.Has(network.Name));
+        var predefined = local.ToLookup(network => NodeNetworks.Has(network.Name));
         return predefined[true]
             .Concat(state?.Networks.Values.Select(network => NetworkMapper.Write(network, state.Scope)) ?? [])
             .Concat(predefined[false])

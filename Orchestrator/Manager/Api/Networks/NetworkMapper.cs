@@ -20,9 +20,9 @@ internal static class NetworkMapper
         return new NetworkSpec
         {
             Name = dto.Name ?? "",
-            Labels = Wire.Texts(dto.Labels),
+            Labels = Wire.Strings(dto.Labels),
             Driver = string.IsNullOrEmpty(dto.Driver) ? NetworkSpec.Overlay : dto.Driver,
-            Options = Wire.Texts(dto.Options),
+            Options = Wire.Strings(dto.Options),
             Internal = dto.Internal,
             Attachable = dto.Attachable,
             Ingress = dto.Ingress,
@@ -32,7 +32,7 @@ internal static class NetworkMapper
                 Subnet = pool.Subnet ?? "",
                 Range = pool.IpRange ?? "",
                 Gateway = pool.Gateway ?? "",
-                Reserved = StringMap.Empty.AddRange(Wire.Texts(pool.AuxiliaryAddresses)
+                Reserved = StringMap.Empty.AddRange(Wire.Strings(pool.AuxiliaryAddresses)
                     .Select(item => KeyValuePair.Create(item.Key, Normalize(item.Value)))),
             }),
             ConfigFrom = dto.ConfigFrom?.Network ?? "",
@@ -229,7 +229,7 @@ internal static class NetworkMapper
         StateSnapshot state, SwarmNetwork network, NetworkUsers users)
     {
         var tasks = users.Tasks.ToLookup(task => task.ServiceId);
-        return users.Services.Concat(tasks.Select(own => state.Service(own.Key)).OfType<Service>())
+        return users.Services.Concat(tasks.Select(group => state.Service(group.Key)).OfType<Service>())
             .DistinctBy(service => service.Id)
             .ToImmutableSortedDictionary(
                 service => service.Spec.Name, service => Service(state, network, service, tasks[service.Id]),

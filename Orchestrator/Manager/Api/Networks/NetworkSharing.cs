@@ -44,7 +44,7 @@ internal static class NetworkSharing
         List<Change> changes = [Change.Update(network with { SharedWith = network.SharedWith.RemoveRange(removed) })];
         foreach (var ns in removed)
         {
-            var users = NetworkUsers.Keeping(state.In(ns), network.Id);
+            var users = NetworkUsers.IncludingUpdates(state.In(ns), network.Id);
             var user = users.Services.FirstOrDefault()?.Spec
                 ?? users.Tasks.Where(task => !NetworkWrites.IsAbandoned(state, task)).Select(state.SpecOf)
                     .FirstOrDefault();

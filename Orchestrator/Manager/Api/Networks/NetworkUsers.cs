@@ -25,7 +25,7 @@ internal sealed record NetworkUsers(
     }
 
     /// <summary>Also includes services that need the network only for an unfinished update.</summary>
-    public static NetworkUsers Keeping(StateSnapshot state, NetworkId network)
+    public static NetworkUsers IncludingUpdates(StateSnapshot state, NetworkId network)
     {
         var users = Of(state, network);
         var services = users.Services.UnionBy(new InUse(state).ServicesOf(network), service => service.Id);

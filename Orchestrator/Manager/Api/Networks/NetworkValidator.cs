@@ -18,8 +18,8 @@ internal static class NetworkValidator
         SpecValidator.Name(spec.Name);
         if (EngineNames.ProblemOf("", spec.Name) is { } problem)
             throw ApiException.Bad($"Name: {problem}");
-        Texts.Labels("Labels", spec.Labels);
-        Texts.Labels("Options", spec.Options);
+        TextChecks.Labels("Labels", spec.Labels);
+        TextChecks.Labels("Options", spec.Options);
         Driver(spec);
         if (spec is { Ingress: true, Attachable: true })
             throw ApiException.Bad("Ingress: an ingress network cannot be attachable");
@@ -30,7 +30,7 @@ internal static class NetworkValidator
 
     private static void Driver(NetworkSpec spec)
     {
-        Texts.Word("Driver", spec.Driver);
+        TextChecks.Identifier("Driver", spec.Driver);
         if (SingletonDrivers.Contains(spec.Driver))
             throw ApiException.Bad($"Driver: only one instance of \"{spec.Driver}\" network is allowed, and every node "
                 + "has it already");
@@ -49,6 +49,6 @@ internal static class NetworkValidator
                 + "addresses: create a config-only network on each node "
                 + "(docker network create --config-only --subnet …), and reference it with ConfigFrom");
         if (spec.ConfigFrom.Length > 0)
-            Texts.Word("ConfigFrom.Network", spec.ConfigFrom);
+            TextChecks.Identifier("ConfigFrom.Network", spec.ConfigFrom);
     }
 }

@@ -26,7 +26,7 @@ internal static class NetworkWrites
             Id = NetworkId.From(manager.Ids.Next()), Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Spec = spec,
             Namespace = manager.Namespace,
         };
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             RequireFree(state, spec);
             var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
@@ -45,7 +45,7 @@ internal static class NetworkWrites
         // After either timeout, the error names the remaining users.
         await manager.WaitUntilAsync(state => !MayBeDetaching(state, id), DetachmentDelay, ct);
         await manager.WaitUntilAsync(state => !IsStopping(state, id), StopTimeout, ct);
-        await manager.UntilAcceptedAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
+        await manager.CommitAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
     }
 
     /// <summary>Removes unused networks, except the ingress network and shared ones.</summary>
@@ -55,7 +55,7 @@ internal static class NetworkWrites
     {
         ImmutableArray<SwarmNetwork> unused = [.. Unused(manager.State)];
         if (!unused.IsEmpty)
-            await manager.UntilAcceptedAsync(state => (unused = [.. Unused(state)]).Select(Change.Delete), ct);
+            await manager.CommitAsync(state => (unused = [.. Unused(state)]).Select(Change.Delete), ct);
         return [.. unused.Select(network => network.Spec.Name)];
 
         IEnumerable<SwarmNetwork> Unused(StateSnapshot state)
@@ -78,7 +78,7 @@ internal static class NetworkWrites
 
     /// <summary>A node reports a detached container only after its engine has responded to the client.</summary>
     private static bool MayBeDetaching(StateSnapshot state, NetworkId network) =>
-        NetworkUsers.Keeping(state, network) is { Containers.IsEmpty: false, Services.IsEmpty: true };
+        NetworkUsers.IncludingUpdates(state, network) is { Containers.IsEmpty: false, Services.IsEmpty: true };
 
     /// <summary>Whether the network's only users are shutting down, and are not all on lost nodes.</summary>
     private static bool IsStopping(StateSnapshot state, NetworkId network)
@@ -111,7 +111,7 @@ internal static class NetworkWrites
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
                 + $"{Name(publisher)} depends on it: the service publishes ports through the routing mesh",
                 ErrorCodes.InUse);
-        var users = NetworkUsers.Keeping(state, network.Id);
+        var users = NetworkUsers.IncludingUpdates(state, network.Id);
         var lost = NetworkUsers.Of(state.Unscoped, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
         string[] inUse =
         [
@@ -133,7 +133,7 @@ internal static class NetworkWrites
 
     private static bool IsUsedElsewhere(StateSnapshot state, SwarmNetwork network)
     {
-        var users = NetworkUsers.Keeping(state, network.Id);
+        var users = NetworkUsers.IncludingUpdates(state, network.Id);
         return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
             .Concat(users.Services.Select(service => service.Spec)).Concat(users.Removed.Select(last => last.Spec))
             .Select(spec => spec.Namespace).Concat(users.Names.Select(name => name.Namespace))

@@ -16,9 +16,9 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
         _ => throw ApiException.Bad("Invalid filter 'until': more than one until filter specified"),
     };
 
-    public bool Fits(SwarmNetwork network) => Fits(network.Meta.CreatedAt, network.Spec.Labels);
+    public bool Matches(SwarmNetwork network) => Matches(network.Meta.CreatedAt, network.Spec.Labels);
 
-    public bool Fits(DateTimeOffset createdAt, IReadOnlyDictionary<string, string> labels) =>
+    public bool Matches(DateTimeOffset createdAt, IReadOnlyDictionary<string, string> labels) =>
         (_until is not { } until || createdAt < until)
         && filters.Labels("label", labels)
         && (filters["label!"].Count == 0 || !filters.Labels("label!", labels));
@@ -32,8 +32,8 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
             && seconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds())
             return DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond));
         const DateTimeStyles utc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
-        return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, utc, out var moment)
-            ? moment
+        return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, utc, out var time)
+            ? time
             : throw ApiException.Bad($"Invalid filter 'until={text}': expected a duration such as 24h, a Unix "
                 + "timestamp, or a time such as 2026-11-20T17:00:00Z");
     }

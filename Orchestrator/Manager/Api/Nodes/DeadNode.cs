@@ -21,7 +21,7 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
         if (down.Count == 0 && leftover is not null)
             return new(leftover.NodeId, leftover.Hostname);
         // Only the removal event distinguishes a completed replacement from a misspelled name.
-        if (named.Count == 0 && state.Events.Behind(EventPlace.Beginning).LastOrDefault(evt =>
+        if (named.Count == 0 && state.Events.After(EventCursor.Start).LastOrDefault(evt =>
             evt is { Type: "node", Action: "remove" } && Matches(evt.Subject, evt.Attributes["name"])) is { } removal)
             return new(new(removal.Subject), removal.Attributes["name"]);
         var found = Lookups.Node(state, text);

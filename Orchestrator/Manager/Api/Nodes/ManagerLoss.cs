@@ -10,7 +10,7 @@ internal static class ManagerLoss
     /// <summary>Returns the demotion's preconditions: the other managers must remain managers.</summary>
     /// <param name="force">allow a loss of quorum</param>
     /// <exception cref="ApiException">the node is the last manager, or the quorum would be lost</exception>
-    public static IEnumerable<Change> Decide(StateSnapshot state, GroupStatus group, Node node, bool force)
+    public static IEnumerable<Change> Preconditions(StateSnapshot state, GroupStatus group, Node node, bool force)
     {
         var others = state.Nodes.Values
             .Where(other => other.Spec.Role == NodeRole.Manager && other.Id != node.Id)
@@ -32,7 +32,7 @@ internal static class ManagerLoss
         if (voters.Margin < 0 && !force)
             throw ApiException.Bad("can't remove member from the raft: this would result in a loss of quorum: without "
                 + $"node {node.Id}, {voters.Reachable} of the {voters.All} remaining managers are reachable, and "
-                + $"{voters.Needed} are needed for a quorum. Bring managers back first, or demote an unreachable one; "
+                + $"{voters.Quorum} are needed for a quorum. Bring managers back first, or demote an unreachable one; "
                 + "use swarmnet node demote --force only if the unreachable managers will never return");
     }
 }

@@ -23,7 +23,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         Description = Write(node.Description, trust.Of(node)),
         Status = new()
         {
-            State = StateOf(node).Word(),
+            State = StateOf(node).Name(),
             Message = Wire.OrNull(MessageOf(node)),
             Addr = Wire.OrNull(node.Status.Address),
         },
@@ -50,7 +50,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
     public static NodeSpec Read(NodeSpecDto dto) => new()
     {
         Name = dto.Name ?? "",
-        Labels = Wire.Texts(dto.Labels),
+        Labels = Wire.Strings(dto.Labels),
         Role = ApiEnums.Role(dto.Role ?? ""),
         Availability = ApiEnums.AvailabilityOf(dto.Availability ?? ""),
     };
@@ -69,8 +69,8 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
     {
         Name = Wire.OrNull(spec.Name),
         Labels = spec.Labels,
-        Role = spec.Role.Word(),
-        Availability = spec.Availability.Word(),
+        Role = spec.Role.Name(),
+        Availability = spec.Availability.Name(),
     };
 
     private static NodeDescriptionDto Write(NodeDescription description, TlsInfoDto tls) => new()

@@ -45,7 +45,7 @@ internal static class NodeRemoval
         if (waiting.Count == 0 || copy.Slots.IsEmpty)
             return text;
         var ns = Namespaces.FromStored(copy.Namespace);
-        var arguments = ns == caller.Namespace ? copy.PlainName : $"{copy.PlainName} --namespace {ns}";
+        var arguments = ns == caller.Namespace ? copy.DisplayName : $"{copy.DisplayName} --namespace {ns}";
         return $"{text} {string.Join(", ", waiting)} will wait until the host joins again. To run elsewhere, "
             + VolumeAdvice.NodeLost(copy.Hostname, arguments);
     }
@@ -53,6 +53,6 @@ internal static class NodeRemoval
     private static string NameOf(Volume copy, Caller caller)
     {
         var ns = Namespaces.FromStored(copy.Namespace);
-        return ns == caller.Namespace ? copy.PlainName : $"{ns}/{copy.PlainName}";
+        return ns == caller.Namespace ? copy.DisplayName : $"{ns}/{copy.DisplayName}";
     }
 }

@@ -19,21 +19,21 @@ internal static class NodeWrites
     {
         var before = Lookups.Node(manager.Store.Current, target.Name).Spec;
         if (spec.Name != before.Name)
-            Texts.Plain("Name", spec.Name);
-        Texts.Labels("Labels", spec.Labels, before.Labels);
+            TextChecks.NoControls("Name", spec.Name);
+        TextChecks.Labels("Labels", spec.Labels, before.Labels);
         if (Draining.ProblemOf(spec) is { } problem)
             throw ApiException.Bad(problem);
         UsagePlacement.Check(manager, spec, before);
         if (spec.Labels.ContainsKey(LabelNames.MoveVolumes) && !before.Labels.ContainsKey(LabelNames.MoveVolumes))
             ClusterLevel.Require(manager, Formats.Pods, "volume moves");
-        return manager.UntilAcceptedAsync(state =>
+        return manager.CommitAsync(state =>
         {
             var node = Lookups.Node(state, target.Name);
             if (node.Meta.Version != target.Version)
                 throw ApiException.OutOfSequence();
             var next = node with
             {
-                Spec = Draining.Following(node.Spec, spec), Meta = node.Meta.Touched(manager.Time.GetUtcNow()),
+                Spec = Draining.AfterUpdate(node.Spec, spec), Meta = node.Meta.Touched(manager.Time.GetUtcNow()),
             };
             if (node.Spec.Role != spec.Role)
                 manager.Require(new Permission(Verb.Update, "node-role"), "a manager holds all secrets and the quorum");
@@ -44,7 +44,7 @@ internal static class NodeWrites
                 throw ApiException.Bad(refusal);
             var isDemoted = node.Spec.Role == NodeRole.Manager && spec.Role == NodeRole.Worker;
             return isDemoted
-                ? ManagerLoss.Decide(state, manager.Group.Status, node, force).Prepend(Change.Update(next))
+                ? ManagerLoss.Preconditions(state, manager.Group.Status, node, force).Prepend(Change.Update(next))
                 : [Change.Update(next)];
         }, ct);
     }
@@ -53,7 +53,7 @@ internal static class NodeWrites
     /// <param name="force">removes a worker even if it is up; removes a manager only if it is down, but then even
     /// at the cost of the quorum</param>
     public static Task RemoveAsync(ManagerContext manager, string name, bool force, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state =>
+        manager.CommitAsync(state =>
         {
             var node = Lookups.Node(state, name);
             var removal = Removal(state, node, manager.Time.GetUtcNow());
@@ -61,7 +61,7 @@ internal static class NodeWrites
             if (group.MemberOf(node.Id) is not null)
             {
                 RequireRemovable(node, group, force);
-                return ManagerLoss.Decide(state, group, node, force).Concat(removal);
+                return ManagerLoss.Preconditions(state, group, node, force).Concat(removal);
             }
             if (node.IsReady && !force)
                 throw ApiException.Bad($"node {node.Id} is not down and can't be removed");
@@ -72,7 +72,7 @@ internal static class NodeWrites
 
     /// <summary>The caller has confirmed that the host is off, so its exclusive tasks are released too.</summary>
     public static Task RemoveDeadAsync(ManagerContext manager, NodeId id, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state =>
+        manager.CommitAsync(state =>
         {
             if (state.Node(id) is not { } node)
                 return [];
@@ -80,7 +80,7 @@ internal static class NodeWrites
             var (group, removal) = (manager.Group.Status, Removal(state, node, manager.Time.GetUtcNow()));
             return group.MemberOf(id) is null
                 ? removal
-                : ManagerLoss.Decide(state, group, node, force: false).Concat(removal);
+                : ManagerLoss.Preconditions(state, group, node, force: false).Concat(removal);
         }, ct);
 
     /// <summary>Removal replaces the node's tasks immediately, so exclusive ones must have stopped.</summary>
@@ -93,7 +93,7 @@ internal static class NodeWrites
         if (running.FirstOrDefault(task => PodIdentity.AwaitsNode(state, task)) is { } pod)
             throw ApiException.Bad($"node {node.Id} may still be running {state.NameOf(pod)}, a pod of a StatefulSet. "
                 + "Bring the node back, or use --force if you are sure that the host is powered off");
-        if (running.FirstOrDefault(task => NodeFitness.MayRunOn(state, task)) is { } exclusive)
+        if (running.FirstOrDefault(task => NodeFitness.MayStillRun(state, task)) is { } exclusive)
             throw ApiException.Bad(
                 $"node {node.Id} may still be running {state.NameOf(exclusive)}, which is exclusive. "
                 + (node.Status.HasNoDaemon ? "Start its daemon" : "Wait until the node has stopped the task")

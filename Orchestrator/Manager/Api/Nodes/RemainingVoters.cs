@@ -5,16 +5,16 @@ namespace Orchestrator.Manager.Api.Nodes;
 /// <summary>The voters that would remain after a removal, as seen from this manager.</summary>
 internal readonly record struct RemainingVoters(int All, int Reachable)
 {
-    public int Needed => (All / 2) + 1;
+    public int Quorum => (All / 2) + 1;
 
     /// <summary>How many more voters may fail; negative means loss of quorum.</summary>
-    public int Margin => Reachable - Needed;
+    public int Margin => Reachable - Quorum;
 
     /// <summary>A sentence for error messages.</summary>
     public string Text => $"{All} {(All == 1 ? "manager" : "managers")} would remain, {Reachable} reachable: "
         + Margin switch
         {
-            < 0 => $"{Needed} are needed for a quorum",
+            < 0 => $"{Quorum} are needed for a quorum",
             0 => "none may fail",
             _ => $"{Margin} may fail",
         } + ". ";

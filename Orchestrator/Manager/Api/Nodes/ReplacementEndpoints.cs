@@ -48,7 +48,7 @@ internal sealed class ReplacementEndpoints(ApiContext context)
         var dead = DeadNode.Find(manager.Store.Current, http.RouteText("id"));
         var request = new VolumeRestoreDto { Snapshot = volume.Snapshot, Node = volume.TargetId };
         BackupRun? run = null;
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var decision = new LostVolumes(state, manager.Namespace, dead.Id).Restore(
                 volume.Name, dead.Hostname, () => new RestoreRequest(manager, state, volume.Name, request).ToRun());

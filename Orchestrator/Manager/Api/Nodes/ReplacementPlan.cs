@@ -52,7 +52,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
 
     private async Task<List<LostVolumeDto>> PreviewAsync(List<Volume> group, CancellationToken ct)
     {
-        var targets = new RestoreTargets(state, manager.Namespace, group[0].PlainName)
+        var targets = new RestoreTargets(state, manager.Namespace, group[0].DisplayName)
             .Candidates(node => _planned.Count(row => row.TargetId == node.Value));
         List<LostVolumeDto>? failed = null;
         // Without a candidate, the request explains why no node can take the volume.
@@ -79,7 +79,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
                 warnings.AddRange(RestoreEffects.HazardsOf(state, set[0].Run).Append(set[0].Run.Warning)
                     .Where(text => text.Length > 0).Select(text => $"volume {row.Name}: {text}"));
             }
-            catch (Exception e) when (e is ApiException or BackupRunException)
+            catch (Exception e) when (e is ApiException or StorageException)
             {
                 row.Reason = e.Message;
             }
@@ -96,7 +96,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         var run = preview.Run;
         if (rows.Find(other => other.Name == run.Volume) is not { Snapshot: null } row)
-            throw BackupRunException.Conflict($"it was saved together with volume {run.Volume}, which has other data "
+            throw StorageException.Conflict($"it was saved together with volume {run.Volume}, which has other data "
                 + $"now. To restore both: swarmnet volume restore {BackupCatalog.Arguments(run.Namespace, requested)}");
         var node = state.Node(run.NodeId!.Value)!;
         (row.Snapshot, row.SnapshotTime) = (run.Snapshot, preview.SnapshotTime);
@@ -105,5 +105,5 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     }
 
     private LostVolumeDto RowOf(Volume copy, List<Volume> group) =>
-        new() { Name = copy.PlainName, Group = group[0].PlainName, Needed = _lost.IsNeeded(copy) };
+        new() { Name = copy.DisplayName, Group = group[0].DisplayName, Needed = _lost.IsNeeded(copy) };
 }

@@ -47,7 +47,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
         Decide(manager.State); // before any request to the issuer
         await VerifyAsync(provider, manager.Time);
         await AccessSetup.EnsureAsync(manager, "identity providers", http.RequestAborted);
-        await manager.UntilAcceptedAsync(Decide, http.RequestAborted);
+        await manager.CommitAsync(Decide, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status201Created);
 
         IEnumerable<Change> Decide(StateSnapshot state)
@@ -70,7 +70,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
         // Revoking access must work while the issuer is down, so only a new CA is verified.
         if (request.CaCertificate is not null)
             await VerifyAsync(Updated(manager.State), manager.Time);
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var provider = Updated(state);
             return [.. RequireGrantable(http, state, provider), Change.Update(provider)];
@@ -91,7 +91,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        await context.RequireManager(http).UntilAcceptedAsync(
+        await context.RequireManager(http).CommitAsync(
             state => [Change.Delete(FindEditable(http, state))], http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
@@ -115,7 +115,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
     private static IdentityProvider FindEditable(HttpContext http, StateSnapshot state)
     {
         var provider = Find(http, state);
-        RoleBindings.RequireHeld(
+        RoleBindings.RequireCallerHas(
             Caller.Of(http), state, provider.RoleBindings, $"identity provider {provider.Name} grants it");
         return provider;
     }

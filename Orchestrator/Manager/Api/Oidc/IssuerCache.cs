@@ -23,7 +23,7 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
     /// <summary>Keyed by object identity, so changing or removing a provider drops its keys.</summary>
     private static readonly ConditionalWeakTable<IdentityProvider, IssuerCache> Caches = [];
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private OpenIdConnectConfiguration? _metadata;
     private long _fetchedAt;
     private long _attemptedAt;
@@ -41,7 +41,7 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
     public async Task<OpenIdConnectConfiguration> GetAsync(bool needsNewKeys = false)
     {
         Task? wait;
-        lock (_gate)
+        lock (_lock)
         {
             var isUrgent = needsNewKeys || !IsUsable;
             var isDue = IsRefreshDue(isUrgent);
@@ -51,7 +51,7 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
         }
         if (wait is not null)
             await wait;
-        lock (_gate)
+        lock (_lock)
             return IsUsable && !(needsNewKeys && _problem is not null)
                 ? _metadata!
                 : throw ApiException.Unavailable(_problem ?? "the identity provider's keys are outdated: try again");
@@ -71,17 +71,17 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
         try
         {
             var metadata = await fetch();
-            lock (_gate)
+            lock (_lock)
                 (_metadata, _fetchedAt, _problem) = (metadata, time.GetTimestamp(), null);
         }
         catch (ApiException e)
         {
-            lock (_gate)
+            lock (_lock)
                 _problem = e.Message;
         }
         finally
         {
-            lock (_gate)
+            lock (_lock)
                 _attemptedAt = time.GetTimestamp();
         }
     }

@@ -22,12 +22,12 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
 
     /// <summary>Reads the discovery document and the signing keys.</summary>
     /// <exception cref="ApiException">502, with the reason</exception>
-    public Task<OpenIdConnectConfiguration> DiscoverAsync() => WithinAsync(DiscoveryTimeout, async (http, ct) =>
+    public Task<OpenIdConnectConfiguration> DiscoverAsync() => WithTimeoutAsync(DiscoveryTimeout, async (http, ct) =>
     {
         var metadata = OpenIdConnectConfiguration.Create(
             await GetAsync(http, new Uri($"{provider.Issuer.TrimEnd('/')}/.well-known/openid-configuration"), ct));
         if (metadata.Issuer != provider.Issuer)
-            throw Failed($"its discovery document names the issuer \"{TokenClaims.Clean(metadata.Issuer ?? "")}\", and "
+            throw Failed($"its discovery document names the issuer \"{TokenClaims.Sanitize(metadata.Issuer ?? "")}\", and "
                 + "the two must be identical");
         var keys = JsonWebKeySet.Create(await GetAsync(http, Endpoint(metadata.JwksUri, "jwks_uri"), ct));
         foreach (var key in keys.GetSigningKeys())
@@ -41,7 +41,7 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
     public Task<Dictionary<string, string>> PostAsync(
         OpenIdConnectConfiguration metadata, Uri endpoint, Dictionary<string, string> fields, bool repeatsClientId,
         CancellationToken aborted) =>
-        WithinAsync(GrantTimeout, async (http, ct) =>
+        WithTimeoutAsync(GrantTimeout, async (http, ct) =>
         {
             var form = new Dictionary<string, string>(fields);
             var methods = metadata.TokenEndpointAuthMethodsSupported;
@@ -85,7 +85,7 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
             : throw Failed($"{url} responded with HTTP {(int)response.StatusCode}");
     }
 
-    private async Task<T> WithinAsync<T>(
+    private async Task<T> WithTimeoutAsync<T>(
         TimeSpan limit, Func<HttpClient, CancellationToken, Task<T>> work, CancellationToken aborted)
     {
         using var timer = new CancellationTokenSource(limit, time);

@@ -18,13 +18,13 @@ internal static class OidcTokens
 
     /// <returns>null unless a trusted issuer has signed the token</returns>
     /// <exception cref="ApiException">a genuine token gives no access, or its issuer is unavailable</exception>
-    public static ValueTask<CredentialCheck?> CheckOfAsync(
+    public static ValueTask<CredentialCheck?> CreateCheckAsync(
         ManagerContext manager, string token, CancellationToken ct) =>
         manager.Store.Current.All(StoredKinds.IdentityProviders).Count == 0
             ? new((CredentialCheck?)null)
             : new(SelectAndValidateAsync(manager, token, ct));
 
-    /// <inheritdoc cref="CheckOfAsync"/>
+    /// <inheritdoc cref="CreateCheckAsync"/>
     public static async Task<TokenClaims?> ValidateAsync(
         IdentityProvider provider, string token, TimeProvider time, CancellationToken ct)
     {

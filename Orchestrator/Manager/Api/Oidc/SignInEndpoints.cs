@@ -65,9 +65,9 @@ internal sealed class SignInEndpoints(ApiContext context)
         // A manager of version 0.3 is still in the cluster, and FormatMigration has not marked the provider yet.
         if (manager.State.Level < Formats.DataSafety)
             provider = provider with { AddsOfflineScope = true };
-        if (http.Request.ContentLength is not <= RequestBody.Small)
+        if (http.Request.ContentLength is not <= RequestBody.SmallLimit)
             throw new ApiException(
-                StatusCodes.Status413PayloadTooLarge, $"a Content-Length of at most {RequestBody.Small} is required");
+                StatusCodes.Status413PayloadTooLarge, $"a Content-Length of at most {RequestBody.SmallLimit} is required");
         try
         {
             _steps.Charge(http, manager.Time);

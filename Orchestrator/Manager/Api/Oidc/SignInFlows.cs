@@ -77,7 +77,7 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
         {
             DeviceCode = Require(response, "device_code"),
             Verifier = verifier,
-            UserCode = TokenClaims.Clean(Require(response, "user_code")),
+            UserCode = TokenClaims.Sanitize(Require(response, "user_code")),
             Url = _issuer.Endpoint(url, "verification_uri").AbsoluteUri,
             IntervalSeconds = int.TryParse(interval, CultureInfo.InvariantCulture, out var given)
                 ? Math.Clamp(given, 1, MaxIntervalSeconds)
@@ -153,7 +153,7 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
     {
         if (response.GetValueOrDefault("error") is not { } error)
             return response.GetValueOrDefault(member) ?? throw _issuer.Failed($"its response has no {member}");
-        var reason = TokenClaims.Clean($"{error} {response.GetValueOrDefault("error_description")}".TrimEnd());
+        var reason = TokenClaims.Sanitize($"{error} {response.GetValueOrDefault("error_description")}".TrimEnd());
         if (reason.Contains("Offline tokens not allowed", StringComparison.Ordinal))
             reason += "; grant the user Keycloak's role offline_access, or stop requesting it with 'swarmnet "
                 + $"identity-provider update {provider.Name} --scope {string.Join(" --scope ", Scopes(false))}'";

@@ -53,11 +53,11 @@ internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
             return $"{name} has no role: the user has too many groups for a token, so the provider omitted them; have "
                 + "it send only the groups that are assigned to the application";
         return $"{name} has no role: no group or rule of identity provider {provider.Name} matches the token (its "
-            + $"groups: {Clean(string.Join(", ", Values(provider.GroupsClaim).DefaultIfEmpty("none")))})";
+            + $"groups: {Sanitize(string.Join(", ", Values(provider.GroupsClaim).DefaultIfEmpty("none")))})";
     }
 
     /// <summary>Makes a provider's text safe for logs and terminals. Different texts stay different.</summary>
-    public static string Clean(string text)
+    public static string Sanitize(string text)
     {
         if (text.Length <= MaxTextLength && text.All(IsPrintable))
             return text;
@@ -89,7 +89,7 @@ internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
     };
 
     private string? NameFor(IdentityProvider provider) =>
-        Values(provider.UserClaim).ToList() is [{ Length: > 0 } user] ? $"{provider.Name}:{Clean(user)}" : null;
+        Values(provider.UserClaim).ToList() is [{ Length: > 0 } user] ? $"{provider.Name}:{Sanitize(user)}" : null;
 
     private bool Matches(ClaimRule rule) => rule.Claims.All(claim => Values(claim.Key).Any(value =>
         claim.Value is [.. var prefix, '*']

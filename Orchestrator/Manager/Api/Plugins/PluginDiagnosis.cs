@@ -13,8 +13,8 @@ internal static class PluginDiagnosis
     public static async Task<IEnumerable<Finding>> RunAsync(
         ApiContext context, ManagerContext? manager, CancellationToken ct)
     {
-        var own = (context.Plugins?.Local ?? []).AddRange(manager is null ? context.Plugins?.Supervised ?? [] : []);
-        var findings = own.Select(report => Problem(report, "this node", "it cannot do its work on this node")
+        var local = (context.Plugins?.Local ?? []).AddRange(manager is null ? context.Plugins?.Supervised ?? [] : []);
+        var findings = local.Select(report => Problem(report, "this node", "it cannot do its work on this node")
             ?? new Finding(Severity.Ok, Check, $"plugin {report.Name} is running on this node"));
         if (manager?.State is not { } state)
             return findings;

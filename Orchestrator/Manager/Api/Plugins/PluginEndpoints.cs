@@ -68,7 +68,7 @@ internal sealed class PluginEndpoints(ApiContext context)
         var warnings = PluginWrites.CheckNodes(planned, survey, request.Force);
         warnings = [.. warnings, .. EventSinkWarning.Of(planned, manager.State)];
         manager.Audit?.Name = Describe(name, request);
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => PluginWrites.Save(
                 state, PluginWrites.Apply(RecordOf(state, name), local, request, enables), manager.Time.GetUtcNow()),
             ct);
@@ -82,7 +82,7 @@ internal sealed class PluginEndpoints(ApiContext context)
         var (manager, name) = (context.RequireManager(http), NameOf(http));
         if (!manager.State.All(StoredKinds.Plugins).ContainsKey(name))
             FindLocal(manager.State, name);
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => RecordOf(state, name) is { Enabled: true } record
                 ? PluginWrites.Save(state, record with { Enabled = false }, manager.Time.GetUtcNow())
                 : [],

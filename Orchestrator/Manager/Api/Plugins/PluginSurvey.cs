@@ -4,14 +4,14 @@ using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Api.Plugins;
 
-/// <param name="Absent">the phase of a plugin without a report</param>
+/// <param name="DefaultPhase">the phase of a plugin without a report</param>
 /// <param name="Error">the reason for that phase</param>
 internal sealed record NodePlugins(
-    Node Node, ImmutableArray<PluginReport> Reports, PluginPhase Absent = PluginPhase.Missing,
+    Node Node, ImmutableArray<PluginReport> Reports, PluginPhase DefaultPhase = PluginPhase.Missing,
     string Error = "it is not in the node's plugin directory")
 {
     public PluginReport Of(string name) => Reports.FirstOrDefault(report => report.Name == name)
-        ?? new PluginReport { Name = name, Phase = Absent, Error = Error };
+        ?? new PluginReport { Name = name, Phase = DefaultPhase, Error = Error };
 }
 
 /// <summary>Queries nodes for plugin status. It is not stored, so a crash loop does not grow the Raft log.</summary>
@@ -69,8 +69,8 @@ internal static class PluginSurvey
         await stream.CompleteWritesAsync(ct);
         List<PluginReport> reports = [];
         while (reports.Count < 2 * PluginDirectory.MaxPlugins
-            && await FrameStream.ReadFrameAsync<PluginReport>(stream, PluginReport.MaxBytes, ct) is { } one)
-            reports.Add(one);
+            && await FrameStream.ReadFrameAsync<PluginReport>(stream, PluginReport.MaxBytes, ct) is { } report)
+            reports.Add(report);
         return [.. reports];
     }
 }

@@ -33,7 +33,7 @@ internal static class QueueMapper
                     $"Queue.Weight must be from 1 to {QueueSettings.MaxWeight}, or -1 to remove it"),
             },
             Guarantees = [.. guarantees.Values.OrderBy(item => item.Resource, StringComparer.Ordinal)],
-            Reclaim = request.Reclaim is { } word ? PolicyOf(word) : stored.Reclaim,
+            Reclaim = request.Reclaim is { } name ? PolicyOf(name) : stored.Reclaim,
             IsProtected = !request.Reclaimable ?? stored.IsProtected,
         };
         if (settings.Reclaim == ReclaimPolicy.Guarantee && !settings.Guarantees.Any(item => item.Amount > 0))
@@ -59,7 +59,7 @@ internal static class QueueMapper
             var others = rows.Values.Where(other => other.Name != row.Name)
                 .Select(other => GuaranteeOf(other, resource)).OfType<ResourceGuarantee>()
                 .Aggregate(Int128.Zero, (sum, other) => sum + Scaled(other, total));
-            if (others + Scaled(guarantee, total) > (Int128)total * ResourceGuarantee.Whole)
+            if (others + Scaled(guarantee, total) > (Int128)total * ResourceGuarantee.FullShare)
                 throw ApiException.Conflict($"the guarantees of {resource} would exceed the cluster's capacity: "
                     + $"{Percent(Scaled(guarantee, total), total)} requested, and {Percent(others, total)} guaranteed "
                     + "to other queues");
@@ -67,7 +67,7 @@ internal static class QueueMapper
 
         // In ten-thousandths of a unit, so that percentages add up exactly.
         static Int128 Scaled(ResourceGuarantee guarantee, long total) =>
-            (Int128)guarantee.Amount * (guarantee.IsRelative ? total : ResourceGuarantee.Whole);
+            (Int128)guarantee.Amount * (guarantee.IsRelative ? total : ResourceGuarantee.FullShare);
 
         static string Percent(Int128 scaled, long total) =>
             string.Create(CultureInfo.InvariantCulture, $"{(double)scaled / total / 100:0.##}%");
@@ -80,7 +80,7 @@ internal static class QueueMapper
             item => item.Resource,
             item => item.IsRelative ? new GuaranteeDto { Percent = item.Percent } : new() { Amount = item.Amount },
             StringComparer.Ordinal),
-        Reclaim = settings.Reclaim.Word(),
+        Reclaim = settings.Reclaim.Name(),
         Reclaimable = !settings.IsProtected,
     };
 
@@ -116,10 +116,10 @@ internal static class QueueMapper
             + "removes the guarantee), or a Percent from 0 to 100 with at most two decimals"),
     };
 
-    private static ReclaimPolicy PolicyOf(string word)
+    private static ReclaimPolicy PolicyOf(string name)
     {
         foreach (var policy in Enum.GetValues<ReclaimPolicy>())
-            if (policy.Word() == word)
+            if (policy.Name() == name)
                 return policy;
         throw ApiException.Bad("Queue.Reclaim must be \"never\", \"guarantee\" or \"fair-share\"");
     }

@@ -50,14 +50,14 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
-        var row = Changed(manager, New(manager, request.Name), request);
-        await manager.UntilAcceptedAsync(state =>
+        var row = Apply(manager, New(manager, request.Name), request);
+        await manager.CommitAsync(state =>
         {
             if (row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name))
                 throw ApiException.Conflict($"namespace {row.Name} already exists");
             if (state.All(StoredKinds.Namespaces).Count >= MaxNamespaces)
                 throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached");
-            return Checked(state, Change.Create(row), request);
+            return WithGuards(state, Change.Create(row), request);
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status201Created);
     }
@@ -68,10 +68,10 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.NamespaceDto);
         if (request.Name.Length > 0 && request.Name != name)
             throw ApiException.Bad("Name: a namespace cannot be renamed");
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => name == Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name)
-                ? Checked(state, Change.Create(Changed(manager, New(manager, name), request)), request)
-                : Checked(state, Change.Update(Changed(manager, Find(state, name), request)), request),
+                ? WithGuards(state, Change.Create(Apply(manager, New(manager, name), request)), request)
+                : WithGuards(state, Change.Update(Apply(manager, Find(state, name), request)), request),
             http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
@@ -81,7 +81,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         var name = http.RouteText("name");
         if (name == Namespaces.Default)
             throw ApiException.Bad("the namespace default cannot be removed");
-        await context.RequireManager(http).UntilAcceptedAsync(state =>
+        await context.RequireManager(http).CommitAsync(state =>
         {
             var history = StackRetention.DeleteAll(state.In(name));
             var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
@@ -119,7 +119,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         state.All(StoredKinds.Namespaces).GetValueOrDefault(name)
         ?? throw ApiException.Missing($"namespace {name} not found");
 
-    private static ClusterNamespace Changed(ManagerContext manager, ClusterNamespace row, NamespaceDto request)
+    private static ClusterNamespace Apply(ManagerContext manager, ClusterNamespace row, NamespaceDto request)
     {
         var quota = request.Quota;
         var queue = request.Queue is null ? row.Queue : QueueMapper.Apply(row.Queue, request.Queue);
@@ -140,7 +140,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
     }
 
     /// <summary>Guarantees are checked against the other namespaces, so those must stay unchanged.</summary>
-    private static Change[] Checked(StateSnapshot state, Change change, NamespaceDto request)
+    private static Change[] WithGuards(StateSnapshot state, Change change, NamespaceDto request)
     {
         if (request.Queue?.Guarantees is not { Count: > 0 })
             return [change];

@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Api.Recovery;
 internal static class Passphrases
 {
     /// <exception cref="ApiException">the passphrase is missing or too long</exception>
-    public static string Checked(string? passphrase)
+    public static string Validate(string? passphrase)
     {
         if (string.IsNullOrEmpty(passphrase))
             throw ApiException.Bad("Passphrase: a passphrase is required, because backups are encrypted");
@@ -15,7 +15,7 @@ internal static class Passphrases
     }
 
     /// <exception cref="ApiException">the passphrase is missing, too long, or too short for a new backup</exception>
-    public static string ForNew(string? passphrase) => Checked(passphrase).Length >= BackupKey.MinPassphraseLength
+    public static string ValidateNew(string? passphrase) => Validate(passphrase).Length >= BackupKey.MinPassphraseLength
         ? passphrase!
         : throw ApiException.Bad($"Passphrase: shorter than {BackupKey.MinPassphraseLength} characters. A backup "
             + "contains the cluster's CA key and all credentials, and anyone who obtains the file can guess "

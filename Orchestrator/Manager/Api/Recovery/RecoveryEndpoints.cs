@@ -17,7 +17,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost("/swarmnet/v1/backup", BackupAsync).OnlyReads().Requires(Verb.Create, "backup");
-        routes.MapPost("/swarmnet/v1/restore", RestoreAsync).AnswersAlways().Requires(Verb.Create, "cluster");
+        routes.MapPost("/swarmnet/v1/restore", RestoreAsync).SkipsReadBarrier().Requires(Verb.Create, "cluster");
         routes.MapPost("/swarmnet/v1/rotate-key", RotateKeyAsync).Requires(Verb.Update, "encryption-key");
     }
 
@@ -26,7 +26,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.BackupRequestDto);
-        var passphrase = Passphrases.ForNew(request.Passphrase);
+        var passphrase = Passphrases.ValidateNew(request.Passphrase);
         var image = BackupImage.Of(manager.Store.Current, manager.Time.GetUtcNow());
         http.Response.ContentType = "application/octet-stream";
         await StateBackup.WriteAsync(http.Response.Body, image, passphrase, manager.Ids, http.RequestAborted);
@@ -38,7 +38,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
 
     private async Task RestoreAsync(HttpContext http)
     {
-        NodeRefusals.RequireOutside(context.Node.Status);
+        NodeRefusals.RequireNotMember(context.Node.Status);
         // The backup reader enforces its own size limit.
         http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
         var request = await RestoreRequestReader.ReadAsync(http.Request.Body, http.RequestAborted);

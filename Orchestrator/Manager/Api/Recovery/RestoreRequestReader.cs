@@ -15,16 +15,16 @@ internal static class RestoreRequestReader
     /// <summary>Leaves the stream positioned at the start of the backup.</summary>
     public static async Task<RestoreCommand> ReadAsync(Stream body, CancellationToken ct)
     {
-        var length = BinaryPrimitives.ReadUInt32BigEndian(await TakeAsync(body, sizeof(uint), ct));
+        var length = BinaryPrimitives.ReadUInt32BigEndian(await ReadExactlyAsync(body, sizeof(uint), ct));
         if (length > MaxJsonBytes)
             throw Malformed();
-        var json = await TakeAsync(body, (int)length, ct);
+        var json = await ReadExactlyAsync(body, (int)length, ct);
         try
         {
             var dto = JsonSerializer.Deserialize(json, WireJson.Default.RestoreRequestDto) ?? throw Malformed();
             return new RestoreCommand
             {
-                Passphrase = Passphrases.Checked(dto.Passphrase),
+                Passphrase = Passphrases.Validate(dto.Passphrase),
                 ListenAddress = dto.ListenAddr ?? "",
                 AdvertiseAddress = dto.AdvertiseAddr ?? "",
             };
@@ -35,7 +35,7 @@ internal static class RestoreRequestReader
         }
     }
 
-    private static async Task<byte[]> TakeAsync(Stream body, int count, CancellationToken ct)
+    private static async Task<byte[]> ReadExactlyAsync(Stream body, int count, CancellationToken ct)
     {
         var bytes = new byte[count];
         return await body.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, ct) == count

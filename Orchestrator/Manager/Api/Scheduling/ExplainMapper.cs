@@ -31,7 +31,7 @@ internal static class ExplainMapper
         Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MaxRefusals)], closed =>
             new ClosedPortsDto
             {
-                NodeId = closed.Node.Id.Value, Name = NameOf(closed.Node), Why = closed.Why,
+                NodeId = closed.Node.Id.Value, Name = NameOf(closed.Node), Why = closed.Reason,
             }),
     };
 
@@ -40,8 +40,8 @@ internal static class ExplainMapper
     {
         TaskId = task.Id.Value,
         Name = state.NameOf(task),
-        State = task.Status.State.Word(),
-        DesiredState = Restarts.DesiredOf(state, task).Word(),
+        State = task.Status.State.Name(),
+        DesiredState = Restarts.DesiredOf(state, task).Name(),
         Since = task.Status.Timestamp,
         Err = Wire.OrNull(task.Status.Error),
         Node = verdict is null ? null : Write(verdict),
@@ -53,12 +53,12 @@ internal static class ExplainMapper
     {
         TaskId = slot.Failed?.Id.Value,
         Name = state.NameOf(slot.Newest),
-        State = slot.Newest.Status.State.Word(),
-        Times = slot.Times,
+        State = slot.Newest.Status.State.Name(),
+        Times = slot.Failures,
         Since = slot.Failed?.Status.Timestamp,
         Node = slot.Failed?.NodeId is { } id ? state.Node(id) is { } node ? NameOf(node) : id.Value : null,
         Err = Wire.OrNull(slot.Failed?.Status.Error ?? ""),
-        Again = slot.Again,
+        Again = slot.RetryAt,
     };
 
     public static NodeExplanationDto Write(NodeExplanation explanation)
@@ -68,8 +68,8 @@ internal static class ExplainMapper
         {
             NodeId = node.Id.Value,
             Name = NameOf(node),
-            State = node.Status.State.Word(),
-            Availability = node.Spec.Availability.Word(),
+            State = node.Status.State.Name(),
+            Availability = node.Spec.Availability.Name(),
             Tasks = usage.Tasks,
             Reserved = ResourceMapper.Write(new NodeResources
             {
@@ -88,7 +88,7 @@ internal static class ExplainMapper
                 ClosedPorts = Wire.ListOrNull(node.Description.Networking?.TakenPorts ?? [], port => port),
             },
             Waiting = [.. explanation.Waiting.Select(Write)],
-            LeftOut = explanation.LeftOut,
+            LeftOut = explanation.Omitted,
         };
     }
 
@@ -120,7 +120,7 @@ internal static class ExplainMapper
         },
         Nodes = explanation.Nodes,
         Fitting = explanation.Fitting,
-        Alike = explanation.Alike,
+        Alike = explanation.Tied,
         Best = [.. explanation.Best.Select(Write)],
         Refusals = [.. explanation.Refusals.Select(Write)],
         LeftOut = explanation.Nodes - explanation.Best.Length
@@ -163,7 +163,7 @@ internal static class ExplainMapper
     private static NodeScoreDto Write(NodeScore score) => new()
     {
         Failures = score.Failures,
-        UnmetWishes = score.UnmetWishes,
+        UnmetWishes = score.UnmetSoftCount,
         TasksInBranches = Wire.ListOrNull(score.TasksInBranches, tasks => tasks),
         TasksOfService = score.TasksOfService,
         ReservedPercent = score.ReservedPercent,

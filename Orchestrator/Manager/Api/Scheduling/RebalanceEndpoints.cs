@@ -22,12 +22,12 @@ internal sealed class RebalanceEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.RebalanceRequestDto);
         manager.Audit?.IsDryRun = request.DryRun == true;
-        var most = request.MaxMoves ?? DefaultMoves;
-        if (most is < 1 or > MoveLimit)
-            throw ApiException.Bad($"MaxMoves: {most} is not a number from 1 to {MoveLimit}");
+        var maxMoves = request.MaxMoves ?? DefaultMoves;
+        if (maxMoves is < 1 or > MoveLimit)
+            throw ApiException.Bad($"MaxMoves: {maxMoves} is not a number from 1 to {MoveLimit}");
         var usage = await UsagePlacement.ReadAsync(
             manager, manager.State.Services.Values.Select(service => service.Spec), http.RequestAborted);
-        var rebalancing = new RebalanceWrites(manager, request.Services ?? [], most, usage);
+        var rebalancing = new RebalanceWrites(manager, request.Services ?? [], maxMoves, usage);
         var plan = request.DryRun == true
             ? rebalancing.Plan(manager.State)
             : await rebalancing.BeginAsync(http.RequestAborted);

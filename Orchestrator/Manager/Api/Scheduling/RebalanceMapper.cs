@@ -17,7 +17,7 @@ internal static class RebalanceMapper
             .. plan.LeftAlone.Take(MaxSkipped).Select(
                 skipped => new LeftAloneDto { Service = skipped.Service.UniqueName!, Why = skipped.Why }),
         ],
-        UnderWay = plan.UnderWay,
+        UnderWay = plan.InProgress,
         HotNodes = plan.HotNodes.IsEmpty ? null : [.. plan.HotNodes.Take(MaxHotNodes).Select(
             hot => new HotNodeDto { Name = hot.Node.Description.Hostname, LoadPercent = hot.LoadPercent })],
     };

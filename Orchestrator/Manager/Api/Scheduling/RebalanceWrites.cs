@@ -25,7 +25,7 @@ internal sealed class RebalanceWrites(
         var plan = Plan(manager.State);
         if (plan.Moves.IsEmpty)
             return plan;
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             plan = Plan(state);
             return Rebalancer.Begin(plan.Moves, manager.Time.GetUtcNow());

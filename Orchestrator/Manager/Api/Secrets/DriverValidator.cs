@@ -16,8 +16,8 @@ internal static class DriverValidator
         if (file.IsTemplate)
             throw ApiException.Bad("Templating: a secret with a driver cannot be a template: include it in a "
                 + "templated config or secret instead");
-        Texts.Word("Driver.Name", driver.Name);
-        Texts.Labels("Driver.Options", driver.Options);
+        TextChecks.Identifier("Driver.Name", driver.Name);
+        TextChecks.Labels("Driver.Options", driver.Options);
         ClusterLevel.Require(manager, Formats.Plugins, "secrets with a driver");
         if (DriverSecrets.ProviderOf(manager.State, driver) is null)
             throw ApiException.Bad(

@@ -10,7 +10,7 @@ internal sealed record FileKind
     public static FileKind Secret { get; } = new()
     {
         Name = "secret",
-        Bytes = TaskFileSpecDto.SecretBytes,
+        SizeLimit = TaskFileSpecDto.SecretBytes,
         New = (id, name) => new Secret { Id = id, Name = name },
         Find = Lookups.Secret,
         All = state => state.Secrets.Values,
@@ -19,7 +19,7 @@ internal sealed record FileKind
     public static FileKind Config { get; } = new()
     {
         Name = "config",
-        Bytes = TaskFileSpecDto.ConfigBytes,
+        SizeLimit = TaskFileSpecDto.ConfigBytes,
         New = (id, name) => new Config { Id = id, Name = name },
         Find = Lookups.Config,
         All = state => state.Configs.Values,
@@ -28,7 +28,7 @@ internal sealed record FileKind
     public required string Name { get; init; }
 
     /// <summary>The exclusive upper limit on the data size.</summary>
-    public required int Bytes { get; init; }
+    public required int SizeLimit { get; init; }
 
     public required Func<FileId, string, TaskFile> New { get; init; }
 

@@ -31,7 +31,7 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
         var manager = context.RequireManager(http);
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
         await ReplyAsync(http, await FileVersionWrites.AddAsync(
-            manager, kind, http.RouteText("id"), present => TaskFileMapper.ReadNext(kind, present, sent),
+            manager, kind, http.RouteText("id"), current => TaskFileMapper.ReadNext(kind, current, sent),
             http.Argument("deferred").Split(','), http.RequestAborted));
     }
 

@@ -57,7 +57,7 @@ internal static class FileVersionWrites
     {
         var id = FileId.From(manager.Ids.Next());
         var newest = id;
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             TaskFile[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
@@ -86,7 +86,7 @@ internal static class FileVersionWrites
         if (!DomainSecrets.UsersOf(state, secret).Any())
             return null;
         return DomainSecrets.RotationProblem(state, secret)
-            ?? OwnCertificates.RotationProblem(state, secret with { Id = id }, now);
+            ?? UserCertificates.RotationProblem(state, secret with { Id = id }, now);
     }
 
     private static string? ServiceNameOf(Change change) =>

@@ -61,9 +61,9 @@ internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
         var manager = context.RequireManager(http);
         var (name, version) = (http.RouteText("id"), http.ObjectVersion(kind.Name));
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
-        var wanted = TaskFileMapper.Read(kind, FileId.From(name), sent);
-        var hasData = !wanted.Data.IsEmpty || (sent.Data is not null && FileLabels.AllowsEmpty(wanted.Labels));
-        await TaskFileWrites.UpdateAsync(manager, kind, wanted, hasData, version, http.RequestAborted)
+        var desired = TaskFileMapper.Read(kind, FileId.From(name), sent);
+        var hasData = !desired.Data.IsEmpty || (sent.Data is not null && FileLabels.AllowsEmpty(desired.Labels));
+        await TaskFileWrites.UpdateAsync(manager, kind, desired, hasData, version, http.RequestAborted)
             .ThenEmptyAsync(http);
     }
 

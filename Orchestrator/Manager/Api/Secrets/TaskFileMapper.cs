@@ -21,7 +21,7 @@ internal static class TaskFileMapper
             throw ApiException.Bad($"Templating: unknown driver '{dto.Templating.Name}', expected {Templates}");
         return kind.New(id, dto.Name ?? "") with
         {
-            Labels = Wire.Texts(dto.Labels),
+            Labels = Wire.Strings(dto.Labels),
             Data = dto.Data ?? default,
             IsTemplate = dto.Templating?.Name == Templates,
             Driver = driver is null ? null : TaskTemplateMapper.Driver(driver),
@@ -45,17 +45,17 @@ internal static class TaskFileMapper
     };
 
     /// <summary>Builds the next version. Omitted fields keep their value, except for the data.</summary>
-    public static TaskFile ReadNext(FileKind kind, TaskFile present, TaskFileSpecDto dto)
+    public static TaskFile ReadNext(FileKind kind, TaskFile current, TaskFileSpecDto dto)
     {
-        if (dto.Name is { Length: > 0 } name && name != present.Name)
-            throw ApiException.Bad($"Name: a new version cannot rename {kind.Name} {present.Name} to '{name}'");
-        var sent = Read(kind, present.Id, dto);
-        var next = present with
+        if (dto.Name is { Length: > 0 } name && name != current.Name)
+            throw ApiException.Bad($"Name: a new version cannot rename {kind.Name} {current.Name} to '{name}'");
+        var sent = Read(kind, current.Id, dto);
+        var next = current with
         {
             Data = sent.Data,
-            Driver = sent.Driver ?? (dto.Data is null ? present.Driver : null),
-            Labels = dto.Labels is null ? present.Labels : sent.Labels,
-            IsTemplate = dto.Templating is null ? present.IsTemplate : sent.IsTemplate,
+            Driver = sent.Driver ?? (dto.Data is null ? current.Driver : null),
+            Labels = dto.Labels is null ? current.Labels : sent.Labels,
+            IsTemplate = dto.Templating is null ? current.IsTemplate : sent.IsTemplate,
         };
         return dto.Data is null && next.Driver is null && FileLabels.AllowsEmpty(next.Labels)
             ? throw ApiException.Bad("Data: a new version needs data: send an empty string for an empty version")

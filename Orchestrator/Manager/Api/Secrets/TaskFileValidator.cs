@@ -17,9 +17,9 @@ internal static class TaskFileValidator
             throw ApiException.Bad($"invalid name, only {NameLength} [a-zA-Z0-9-_.] characters allowed, and the start "
                 + "and end character must be [a-zA-Z0-9]");
         if ((file is { Data.IsEmpty: true, Driver: null } && !FileLabels.AllowsEmpty(file.Labels))
-            || file.Data.Length >= kind.Bytes)
-            throw ApiException.Bad($"{kind.Name} data must be larger than 0 and less than {kind.Bytes} bytes");
-        Texts.Labels("Labels", file.Labels);
+            || file.Data.Length >= kind.SizeLimit)
+            throw ApiException.Bad($"{kind.Name} data must be larger than 0 and less than {kind.SizeLimit} bytes");
+        TextChecks.Labels("Labels", file.Labels);
         if (file.IsTemplate && ProblemOf(file.Data.Span) is { } problem)
             throw ApiException.Bad($"{kind.Name} {file.Name} is not a valid template: {problem}");
     }

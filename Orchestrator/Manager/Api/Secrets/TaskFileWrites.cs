@@ -20,26 +20,26 @@ internal static class TaskFileWrites
         ClusterLevel.Require(manager, Formats.Secrets, $"{kind.Name}s");
         RequireFields(manager, file);
         var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Namespace = manager.Namespace };
-        return manager.UntilAcceptedAsync(state => FileVersions.Of(state, created).Any()
+        return manager.CommitAsync(state => FileVersions.Of(state, created).Any()
             ? throw ApiException.Conflict($"{kind.Name} {file.Name} already exists")
             : [Change.Create(created)], ct);
     }
 
     /// <summary>Redeploying a stack resends every file, so an unchanged file keeps its version.</summary>
-    /// <param name="wanted">its id holds the caller's reference: an id, name or id prefix</param>
+    /// <param name="desired">its id holds the caller's reference: an id, name or id prefix</param>
     /// <param name="hasData">the caller sent data, which must be the stored data</param>
     /// <param name="version">as the caller last saw it</param>
     public static Task UpdateAsync(
-        ManagerContext manager, FileKind kind, TaskFile wanted, bool hasData, ulong version, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state =>
+        ManagerContext manager, FileKind kind, TaskFile desired, bool hasData, ulong version, CancellationToken ct) =>
+        manager.CommitAsync(state =>
     {
-        var file = kind.Find(state, wanted.Id.Value);
-        if (!IsSame(file, wanted, hasData))
+        var file = kind.Find(state, desired.Id.Value);
+        if (!IsSame(file, desired, hasData))
             throw ApiException.Bad("only updates to Labels are allowed", ErrorCodes.ImmutableField);
         if (file.Meta.Version != version)
             throw ApiException.OutOfSequence();
-        Texts.Labels("Labels", wanted.Labels, file.Labels);
-        return Relabelled(file, wanted.Labels, manager.Time.GetUtcNow());
+        TextChecks.Labels("Labels", desired.Labels, file.Labels);
+        return Relabelled(file, desired.Labels, manager.Time.GetUtcNow());
     }, ct);
 
     /// <summary>Refuses fields that an older manager does not know, and a driver that cannot be used.</summary>
@@ -61,7 +61,7 @@ internal static class TaskFileWrites
     /// <param name="retains">keeps the versions that the stack's history needs</param>
     public static Task RemoveAsync(
         ManagerContext manager, FileKind kind, string name, bool retains, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state =>
+        manager.CommitAsync(state =>
         {
             var file = kind.Find(state, name);
             TaskFile[] all = [.. FileVersions.Of(state, file)];
@@ -100,8 +100,8 @@ internal static class TaskFileWrites
     }
 
     /// <summary>Ignores omitted fields. Compares the data in constant time.</summary>
-    private static bool IsSame(TaskFile file, TaskFile wanted, bool hasData) => file.Name == wanted.Name
-        && (!hasData || CryptographicOperations.FixedTimeEquals(wanted.Data.Span, file.Data.Span))
-        && (wanted.Driver is null || (file.Driver is not null && Canonical.Same(wanted.Driver, file.Driver)))
-        && (!wanted.IsTemplate || file.IsTemplate);
+    private static bool IsSame(TaskFile file, TaskFile desired, bool hasData) => file.Name == desired.Name
+        && (!hasData || CryptographicOperations.FixedTimeEquals(desired.Data.Span, file.Data.Span))
+        && (desired.Driver is null || (file.Driver is not null && Canonical.Same(desired.Driver, file.Driver)))
+        && (!desired.IsTemplate || file.IsTemplate);
 }

@@ -27,11 +27,11 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var (state, space) = (manager.State, manager.Namespace);
-        var services = ServicesByAccount(state, space);
+        var (state, ns) = (manager.State, manager.Namespace);
+        var services = ServicesByAccount(state, ns);
         IReadOnlyList<ServiceAccountDto> list =
         [
-            .. state.AccountsIn(space).OrderBy(account => account.Name, StringComparer.Ordinal)
+            .. state.AccountsIn(ns).OrderBy(account => account.Name, StringComparer.Ordinal)
                 .Select(account => Describe(account, services[account.Name])),
         ];
         return Respond.JsonAsync(http, list, ServiceAccountJson.Wire.IReadOnlyListServiceAccountDto);
@@ -54,7 +54,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         if (account.Bindings.IsEmpty)
             throw ApiException.Bad("Roles: a service account needs at least one role, such as viewer");
         await AccessSetup.EnsureAsync(manager, "service accounts", http.RequestAborted);
-        await manager.UntilAcceptedAsync(state => Creation(manager.Caller, state, account), http.RequestAborted);
+        await manager.CommitAsync(state => Creation(manager.Caller, state, account), http.RequestAborted);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, Describe(account, []), ServiceAccountJson.Wire.ServiceAccountDto);
     }
@@ -62,12 +62,12 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var account = state.AccountsIn(manager.Namespace)
                 .FirstOrDefault(stored => stored.Name == name || stored.Id == name)
                 ?? throw ApiException.Missing($"service account {name} not found");
-            RoleBindings.RequireHeld(manager.Caller, state, account.Bindings, $"service account {name} has it");
+            RoleBindings.RequireCallerHas(manager.Caller, state, account.Bindings, $"service account {name} has it");
             return [Change.Delete(account)];
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
@@ -91,12 +91,12 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
     }
 
     /// <summary>Includes removed services whose tasks are still stopping.</summary>
-    private static ILookup<string, string> ServicesByAccount(StateSnapshot state, string space) =>
+    private static ILookup<string, string> ServicesByAccount(StateSnapshot state, string ns) =>
         state.ServicesWithHistory.Select(id => new ServiceId(id))
             .SelectMany(id => state.Service(id) is { } service
                 ? ServiceReach.SpecsInUse(state, service)
                 : state.TasksOf(id).Values.Where(task => !task.Status.State.IsTerminal()).Select(state.SpecOf))
-            .Where(spec => spec.Namespace == space)
+            .Where(spec => spec.Namespace == ns)
             .SelectMany(spec => SpecReferences.Of(spec, ReferenceKind.ServiceAccount), (spec, name) => (spec, name))
             .ToLookup(use => use.name, use => use.spec.Name, StringComparer.Ordinal);
 

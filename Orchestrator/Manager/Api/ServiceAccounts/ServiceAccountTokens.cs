@@ -9,7 +9,7 @@ internal static class ServiceAccountTokens
     public const string Prefix = TaskToken.Prefix;
 
     /// <returns>null if the token is malformed</returns>
-    public static CredentialCheck? CheckOf(string token) => TaskToken.Parse(token) is { } claims
+    public static CredentialCheck? CreateCheck(string token) => TaskToken.Parse(token) is { } claims
         ? (state, now) => Check(token, claims, state, now)
         : null;
 

@@ -49,7 +49,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
         ClusterLevel.Require(manager, Formats.Pods, "service names");
         var (id, meta) = (manager.Ids.Next(), ObjectMeta.New(manager.Time.GetUtcNow()));
-        await manager.UntilAcceptedAsync(state => ServiceNameWrites.Create(state, new ServiceNameRecord
+        await manager.CommitAsync(state => ServiceNameWrites.Create(state, new ServiceNameRecord
         {
             Id = id, Meta = meta, Namespace = manager.Namespace, Spec = ServiceNameMapper.Read(state, request),
         }), http.RequestAborted);
@@ -62,7 +62,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         var id = Find(manager.State, http.RouteText("id")).Id;
         var version = http.ObjectVersion("service name");
         var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
-        var warnings = await manager.UntilAcceptedAsync(state =>
+        var warnings = await manager.CommitAsync(state =>
         {
             var stored = Find(state, id);
             if (stored.Meta.Version != version)
@@ -79,7 +79,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
 
     private async Task RemoveAsync(HttpContext http)
     {
-        Respond.Warn(http, await context.RequireManager(http).UntilAcceptedAsync(
+        Respond.Warn(http, await context.RequireManager(http).CommitAsync(
             state => [Change.Delete(Find(state, http.RouteText("id")))], http.RequestAborted));
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }

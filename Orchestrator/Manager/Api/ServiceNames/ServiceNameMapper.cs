@@ -14,8 +14,8 @@ internal static class ServiceNameMapper
         if (ServiceNameRules.ProblemOf(request) is { } problem)
             throw ApiException.Bad(problem);
         var spec = ServiceNameRules.WithDefaults(request);
-        var labels = Wire.Texts(spec.Labels);
-        Texts.Labels("Labels", labels);
+        var labels = Wire.Strings(spec.Labels);
+        TextChecks.Labels("Labels", labels);
         var network = Lookups.Network(state, spec.Network!);
         if (network.Spec.Ingress || network.Subnet.Length == 0)
             throw ApiException.Bad(
@@ -26,7 +26,7 @@ internal static class ServiceNameMapper
             DnsName = spec.DnsName!,
             Labels = labels,
             Network = network.Id,
-            Services = Wire.Texts(spec.Services),
+            Services = Wire.Strings(spec.Services),
             Ports = Wire.List(spec.Ports, port => new MappedPort
             {
                 Name = port.Name ?? "",
@@ -58,7 +58,7 @@ internal static class ServiceNameMapper
                 : network is { Ipv6: true } ? [address.Address, address.Address6]
                 : [address.Address],
             ReadyTasks = backends.Sum(service => state.TasksOf(service.Id).Values.Count(
-                task => task.Status.Serves && task.Desired <= TaskState.Complete && name.Spec.Services.Any(
+                task => task.Status.IsServing && task.Desired <= TaskState.Complete && name.Spec.Services.Any(
                     entry => SlotTargets.Includes(entry, state.NameOf(task))))),
             Warnings = [.. Warnings(state, name, backends)],
         };

@@ -9,7 +9,7 @@ internal static class CutoffWarnings
 {
     private const int MaxListed = 10;
 
-    public static IEnumerable<string> Of(Caller caller, IEnumerable<Cutoff> cutoffs) =>
+    public static IEnumerable<string> Of(Caller caller, IEnumerable<BrokenReference> cutoffs) =>
         from cutoff in cutoffs
         group NameOf(caller, cutoff.Dependent) by (cutoff.Kind, cutoff.Target, cutoff.Reason) into same
         let names = same.Distinct().Order(StringComparer.Ordinal).ToList()

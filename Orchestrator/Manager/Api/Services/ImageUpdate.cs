@@ -62,8 +62,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             throw ApiException.Bad("tag and image are mutually exclusive");
         if (!ImageName.TryParse(named, out var other))
             throw ApiException.Bad($"image: '{named}' is not a valid image name");
-        if (GeneratedTags.PrivateNameOf(ns, other) is { } own && own.Path == current.Path)
-            other = own;
+        if (GeneratedTags.PrivateNameOf(ns, other) is { } privateName && privateName.Path == current.Path)
+            other = privateName;
         return other.Registry == current.Registry && other.Path == current.Path ? other : throw ApiException.Bad(
             $"image: '{named}' is not in {current.Name}, the only repository that this webhook accepts");
     }
@@ -90,7 +90,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
                 [
                     .. image.Platforms.Select(platform => new Platform
                     {
-                        Os = platform.Os, Architecture = platform.Condition ?? "",
+                        Os = platform.Os, Architecture = platform.NodeArchitecture ?? "",
                     }).Distinct(),
                 ],
             };

@@ -34,7 +34,7 @@ internal static class PodDifferences
     }
 
     private static string? Order(TaskTemplate template) => template.Pod is null ? null : string.Join(
-        ", ", template.Pod.Containers.Select(member => $"{member.Name} ({PodMapper.Word(member.Kind)})"));
+        ", ", template.Pod.Containers.Select(member => $"{member.Name} ({PodMapper.KindName(member.Kind)})"));
 
     /// <param name="member">null for a container that is added, so that all its settings are listed</param>
     private static ServiceSpec AsSpec(PodContainer? member) => new()

@@ -47,7 +47,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         var old = Lookups.Service(manager.State, http.RouteText("id"));
-        KeptDetails.Keep(body, old.Spec);
+        OmittedFields.Restore(body, old.Spec);
         AutoscaleRequests.KeepCount(body, manager.State, old);
         var spec = ServiceSpecMapper.Read(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec, http.Flag("deploy"));
@@ -56,7 +56,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
             [
                 .. await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
                 .. CutoffWarnings.Of(
-                    manager.Caller, Cutoffs.Of(manager.State, [Change.Update(next with { Meta = old.Meta })])),
+                    manager.Caller, BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })])),
             ]);
         await Respond.JsonAsync(
             http, RevisionMapper.Write(state, old, next, warnings), WireJson.Default.ServiceChangeDto);

@@ -20,7 +20,7 @@ internal static class RevisionMapper
                 Number = revision.Number,
                 CreatedAt = revision.Meta.CreatedAt,
                 Current = revision.Number == service.Revision,
-                MadeBy = Wire.OrNull(revision.MadeBy),
+                MadeBy = Wire.OrNull(revision.Author),
                 Image = revision.Spec.Template.Container.Image,
                 Running = RunningTasks(revision.Number),
                 Changes = index == 0 ? null : SpecDifferences.Between(state, all[index - 1].Spec, revision.Spec),
@@ -47,7 +47,7 @@ internal static class RevisionMapper
         {
             Changes = ReferenceEquals(old.Spec, next.Spec) ? [] : SpecDifferences.Between(state, old.Spec, next.Spec),
             Tasks = tasks.Length,
-            Replaced = next.Spec.Mode.IsJob ? 0 : tasks.Count(task => !upToDate.Is(task)),
+            Replaced = next.Spec.Mode.IsJob ? 0 : tasks.Count(task => !upToDate.Includes(task)),
             RunsAgain = next.Job?.LastRun > old.Job?.LastRun,
             Warnings = warnings,
         };

@@ -82,33 +82,33 @@ internal sealed class ServiceEndpoints(ApiContext context)
         RequireKnown(http.Argument("registryAuthFrom"), "registryAuthFrom", "spec", "previous-spec");
         RequireKnown(http.Argument("rollback"), "rollback", "previous", "none");
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var answer = new ServiceUpdateResponseDto();
+        var response = new ServiceUpdateResponseDto();
         var before = manager.State;
         var stored = Lookups.Service(before, target.Name);
         if (http.Argument("rollback") == "previous")
         {
             var warnings = await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
-            answer.Warnings = PluginReviews.Join(null, warnings);
+            response.Warnings = PluginReviews.Join(null, warnings);
         }
         else
         {
             var keepsPod = body.TaskTemplate?.Pod is null;
-            KeptDetails.Keep(body, stored.Spec);
+            OmittedFields.Restore(body, stored.Spec);
             AutoscaleRequests.KeepCount(body, before, stored);
             var references = new StackReferences(manager, stored.Spec);
             var spec = references.Resolve(ServiceSpecMapper.Read(body));
             var warnings = new List<string>(await ServiceWrites.UpdateAsync(
                 manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy")));
-            warnings.AddRange(KeptPodWarnings.Of(manager.State, stored));
+            warnings.AddRange(RunningPodWarnings.Of(manager.State, stored));
             warnings.AddRange(references.Warnings);
             if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
                 warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
             warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
             warnings.AddRange(UnboundPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
-            answer.Warnings = PluginReviews.Join(
+            response.Warnings = PluginReviews.Join(
                 SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
         }
-        await Respond.JsonAsync(http, answer, WireJson.Default.ServiceUpdateResponseDto);
+        await Respond.JsonAsync(http, response, WireJson.Default.ServiceUpdateResponseDto);
     }
 
     private async Task RemoveAsync(HttpContext http)

@@ -32,15 +32,15 @@ internal static class ServiceMapper
     /// <summary>Excludes stopping and lost tasks, whose replacements are counted instead.</summary>
     public static ServiceStatusDto Status(StateSnapshot state, Service service)
     {
-        var (running, wanted, completed) = (new HashSet<TaskSlot>(), new HashSet<TaskSlot>(), 0UL);
+        var (running, desired, completed) = (new HashSet<TaskSlot>(), new HashSet<TaskSlot>(), 0UL);
         foreach (var (_, task) in state.TasksOf(service.Id))
         {
             if (task.Run != (service.Job?.LastRun ?? 0) || task.Desired > TaskState.Complete)
                 continue;
             if (!NodeFitness.IsLost(state, task) && task.Status.State != TaskState.Complete)
-                wanted.Add(task.Place);
+                desired.Add(task.SlotKey);
             if (task.Status.CurrentState == TaskState.Running && !NodeFitness.IsLost(state, task))
-                running.Add(task.Place);
+                running.Add(task.SlotKey);
             completed += task.Status.State == TaskState.Complete ? 1UL : 0;
         }
         var mode = state.ScaledSpecOf(service).Mode;
@@ -49,8 +49,8 @@ internal static class ServiceMapper
             RunningTasks = (ulong)running.Count,
             DesiredTasks = mode.Kind switch
             {
-                ModeKind.Replicated or ModeKind.ReplicatedJob => mode.AtOnce,
-                ModeKind.Global or ModeKind.GlobalJob => (ulong)wanted.Count,
+                ModeKind.Replicated or ModeKind.ReplicatedJob => mode.Concurrency,
+                ModeKind.Global or ModeKind.GlobalJob => (ulong)desired.Count,
             },
             CompletedTasks = mode.IsJob ? completed : 0,
         };
@@ -104,7 +104,7 @@ internal static class ServiceMapper
 
     private static UpdateStatusDto Update(UpdateStatus status) => new()
     {
-        State = status.State.Word(),
+        State = status.State.Name(),
         StartedAt = status.StartedAt,
         CompletedAt = status.CompletedAt,
         Message = status.Message,

@@ -32,7 +32,7 @@ internal static class ServiceNetworks
         if (networks.CountBy(item => item.Network).FirstOrDefault(count => count.Value > 1).Key is { } duplicate)
             throw ApiException.Bad($"{Field}: network {NameOf(state, duplicate)} is specified twice");
         if (networks.FirstOrDefault(item => NodeNetworks.Has(item.Network)) is { } local)
-            RequireAlone(local, networks, spec.Endpoint?.Ports ?? []);
+            ValidateNodeLocal(local, networks, spec.Endpoint?.Ports ?? []);
         return spec with { Template = spec.Template with { Networks = networks } };
     }
 
@@ -61,7 +61,7 @@ internal static class ServiceNetworks
     }
 
     /// <summary>A task on a node-local network has no address that other nodes can reach.</summary>
-    private static void RequireAlone(
+    private static void ValidateNodeLocal(
         NetworkAttachment local, ImmutableArray<NetworkAttachment> networks, ImmutableArray<PortConfig> ports)
     {
         if (networks.Length > 1)

@@ -54,14 +54,14 @@ internal static class ServicePrivileges
     }
 
     /// <summary>Called before exec, copy and port forwarding.</summary>
-    public static void RequireToEnter(ManagerContext manager, StateSnapshot state, ServiceTask task)
+    public static void RequireTaskAccess(ManagerContext manager, StateSnapshot state, ServiceTask task)
     {
         if (manager.Caller.Has(Unchecked))
             return;
         // The task may have ended, or may outlive its service.
-        var own = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
-        RequireControl(manager, state, own);
-        Require(manager.Caller, own.Spec, ServiceReach.NeedsOnNode(state, task), $"service {own.Spec.Name}");
+        var owner = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
+        RequireControl(manager, state, owner);
+        Require(manager.Caller, owner.Spec, ServiceReach.NeedsOnNode(state, task), $"service {owner.Spec.Name}");
         if (state.Service(task.ServiceId) is { } service)
             RequireControl(manager, state, service);
     }
@@ -157,7 +157,7 @@ internal static class ServicePrivileges
                 var owner = ReferenceEquals(spec, member.Spec) ? subject : $"an older revision of {subject}";
                 Require(caller, spec, HostNeeds.Of(spec, state, manager.TlsPort), owner);
                 if (state.AccountOf(spec) is { } account)
-                    RoleBindings.RequireHeld(
+                    RoleBindings.RequireCallerHas(
                         caller, state, account.Bindings, $"{owner} has the service account {account.Name}");
             }
 
@@ -172,7 +172,7 @@ internal static class ServicePrivileges
         var ns = Namespaces.FromStored(spec.Namespace);
         foreach (var need in needs)
             if (!caller.Has(need.Permission, ns))
-                throw ApiException.Forbidden($"{caller.Lacks(need.Permission, ns)}: {subject} has {need.Setting}");
+                throw ApiException.Forbidden($"{caller.DenialMessage(need.Permission, ns)}: {subject} has {need.Setting}");
     }
 
     private static bool GainsAccess(StateSnapshot state, Service? old, Service next, int? apiPort)
@@ -192,7 +192,7 @@ internal static class ServicePrivileges
     {
         foreach (var sharer in ServiceReach.Closure(service, source => ServiceReach.Sharers(state, source)).Skip(1))
             if (ServiceReach.SpecsInUse(state, sharer).Any(spec => spec.Restrictions != HostRestrictions.None)
-                && (ulong)state.RevisionsOf(sharer.Id).Count(stored => stored.MadeBy == caller.Name) != sharer.Revision)
+                && (ulong)state.RevisionsOf(sharer.Id).Count(stored => stored.Author == caller.Name) != sharer.Revision)
                 throw ApiException.Conflict($"service {sharer.Spec.Name} shares the network or volumes of "
                     + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "
                     + $"permissions wrote it: remove {sharer.Spec.Name} first");

@@ -20,7 +20,7 @@ internal static class ServiceRemoval
         foreach (var task in state.TasksOf(service.Id).Values)
             if (VolumeHolds.RestoredBy(state, task) is { } copy)
                 throw ApiException.Conflict(
-                    $"{VolumeHolds.TextOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
+                    $"{VolumeHolds.ReasonOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
                     + "wait, or cancel the restore with swarmnet volume backup --cancel "
                     + EngineNames.Arguments(copy.Name), ErrorCodes.InUse);
         var names = new InUse(state).ServicesOf(service).Where(user => !IsStackRemoval(service, name, user))
@@ -34,10 +34,10 @@ internal static class ServiceRemoval
     }
 
     /// <summary>The dependent services that the removal breaks.</summary>
-    public static IEnumerable<Cutoff> CutoffsOf(StateSnapshot state, string name)
+    public static IEnumerable<BrokenReference> CutoffsOf(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);
-        return Cutoffs.Of(state, [Change.Delete(service)]).Where(one => !IsStackRemoval(service, name, one.Dependent));
+        return BrokenReferences.Of(state, [Change.Delete(service)]).Where(one => !IsStackRemoval(service, name, one.Dependent));
     }
 
     /// <summary>Every client removes a stack's services by their full ids, in alphabetical order.</summary>

@@ -28,7 +28,7 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
     {
         var service = New(manager, spec, registryAuth);
-        return (service.Id, await manager.UntilAcceptedAsync(state => Creation(state, service), ct));
+        return (service.Id, await manager.CommitAsync(state => Creation(state, service), ct));
     }
 
     /// <summary>Dry run of a create: validates the service and plans its placement without writing.</summary>
@@ -91,7 +91,7 @@ internal static class ServiceWrites
         if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
             ClusterLevel.Require(manager, Formats.Networks, "ports published through the routing mesh (mode=ingress)",
                 ErrorCodes.IngressUnavailable);
-        if (spec.Template.Container.NamesFiles)
+        if (spec.Template.Container.UsesFiles)
             ClusterLevel.Require(manager, Formats.Secrets, "services with secrets or configs");
     }
 
@@ -100,21 +100,21 @@ internal static class ServiceWrites
     private static Service Allocate(
         StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> more)
     {
-        RequireOwnVolumes(service);
+        CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
         service = PullCredentials.WithCopy(state, service);
         if (!ServiceClaims.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
             throw RouteAdmission.Check(state, service) is { IsConflict: true } route && route.Message == problem
                 ? new(409, problem, ErrorCodes.InUse) { ConflictsWith = route.Owner is { } name ? [name] : null }
                 : AllocationError(problem, PublishedPorts.FindConflict(state, service));
-        if (OwnCertificates.Problem(state, service.Spec, now) is { } certificate)
+        if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
             throw ApiException.Bad(certificate);
         more = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Require), .. growth];
         return connected;
     }
 
     /// <summary>The agent checks the names again after it has expanded their templates.</summary>
-    private static void RequireOwnVolumes(Service service)
+    private static void CheckVolumeNames(Service service)
     {
         foreach (var mount in service.Spec.Template.AllMounts().Where(mount => mount.Type == MountType.Volume))
             if (!ContainerValidator.HasTemplate(mount.Source)
@@ -146,11 +146,11 @@ internal static class ServiceWrites
     /// <param name="change">returns null to skip the update because the service has changed meanwhile</param>
     /// <returns>null if the update was skipped</returns>
     public static async Task<IReadOnlyList<string>?> ChangeAsync(
-        ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string madeBy,
+        ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string author,
         CancellationToken ct)
     {
         ServiceSpec? changed = null;
-        var warnings = await manager.UntilAcceptedAsync(state =>
+        var warnings = await manager.CommitAsync(state =>
         {
             var old = Lookups.Service(state, id.Value);
             changed = change(old.Spec);
@@ -161,7 +161,7 @@ internal static class ServiceWrites
                     state, old, old with { Spec = changed }, UpdateState.Updating, Revisions.InProgress,
                     manager.Time.GetUtcNow())
                 .Select(entry => entry.Value is ServiceRevision revision
-                    ? entry with { Value = revision with { MadeBy = madeBy } }
+                    ? entry with { Value = revision with { Author = author } }
                     : entry);
             return OneShots.Protect(state, old, [.. changes]);
         }, ct);
@@ -199,7 +199,7 @@ internal static class ServiceWrites
                 ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
             hazards = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
-        }, UpdateState.RollbackStarted, Revisions.AskedFor, isDeployment: false, ct);
+        }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
         return [.. hazards, .. warnings];
     }
 
@@ -210,7 +210,7 @@ internal static class ServiceWrites
     {
         var id = ServiceId.From(manager.Ids.Next());
         string[] hazards = [];
-        var warnings = await manager.UntilAcceptedAsync(state =>
+        var warnings = await manager.CommitAsync(state =>
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
             RequireLevel(manager, spec);
@@ -223,7 +223,7 @@ internal static class ServiceWrites
                     + $"run swarmnet service rm {spec.Name}");
             var auth = Revisions.AuthFor(spec, old);
             var next = old with { Spec = spec, RegistryAuth = auth.Length > 0 ? auth : recordedAuth };
-            return UpdateChanges(state, old, next, UpdateState.RollbackStarted, Revisions.AskedFor, now);
+            return UpdateChanges(state, old, next, UpdateState.RollbackStarted, Revisions.RollbackRequested, now);
         }, ct);
         return [.. hazards, .. warnings];
     }
@@ -236,7 +236,7 @@ internal static class ServiceWrites
     public static Task<IReadOnlyList<string>> AbortAsync(
         ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
         DecideAsync(manager, target, (state, service, now) =>
-            Revisions.Back(state, service, Revisions.AskedFor, now, UpdateReason.Requested) is { IsEmpty: false } back
+            Revisions.RollBack(state, service, Revisions.RollbackRequested, now, UpdateReason.Requested) is { IsEmpty: false } back
                 ? back
                 : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
                     + $"swarmnet service history {service.Spec.Name}"), ct);
@@ -244,7 +244,7 @@ internal static class ServiceWrites
     /// <summary>Applies a decision to an update that is in progress or paused.</summary>
     private static Task<IReadOnlyList<string>> DecideAsync(ManagerContext manager, ServiceVersion target,
         Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state =>
+        manager.CommitAsync(state =>
         {
             var service = Lookups.Service(state, target.Name);
             if (service.Meta.Version != target.Version)
@@ -258,7 +258,7 @@ internal static class ServiceWrites
         ManagerContext manager, string name, CancellationToken ct)
     {
         var before = manager.State;
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => ServiceRemoval.Of(before = state, name, manager.Time.GetUtcNow()), ct);
         return [.. CutoffWarnings.Of(manager.Caller, ServiceRemoval.CutoffsOf(before, name))];
     }
@@ -276,14 +276,14 @@ internal static class ServiceWrites
     }
 
     private static IEnumerable<Change> UpdateChanges(
-        StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now,
+        StateSnapshot state, Service old, Service next, UpdateState phase, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
-        if (JobRuns.InTheWay(old, next.Spec) is { } run)
+        if (JobRuns.BlockingRun(old, next.Spec) is { } run)
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckCycles(next, state);
-        return Revisions.Next(state, old, Allocate(state, next, now, out var more), begins, message, now, isDeployment)
+        return Revisions.Next(state, old, Allocate(state, next, now, out var more), phase, message, now, isDeployment)
             .Concat(more);
     }
 
@@ -298,18 +298,18 @@ internal static class ServiceWrites
     /// </summary>
     private static Task<IReadOnlyList<string>> ReplaceAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
-        UpdateState begins, string message, bool isDeployment, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state =>
+        UpdateState phase, string message, bool isDeployment, CancellationToken ct) =>
+        manager.CommitAsync(state =>
         {
             var old = Lookups.Service(state, target.Name);
             if (old.Meta.Version != target.Version)
                 throw ApiException.OutOfSequence();
             var next = change(state, old);
-            var changes = UpdateChanges(state, old, next, begins, message, manager.Time.GetUtcNow(), isDeployment);
+            var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
             // Protects a running one-shot task. A deployment does that itself, and a forced update may stop the task.
-            var sparesRun = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
+            var protectsRun = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
-            return sparesRun ? OneShots.Protect(state, old, [.. changes]) : changes;
+            return protectsRun ? OneShots.Protect(state, old, [.. changes]) : changes;
         }, ct);
 }
 

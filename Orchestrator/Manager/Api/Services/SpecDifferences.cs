@@ -33,7 +33,7 @@ internal static class SpecDifferences
 
     private static JsonNode? TreeOf(ServiceSpec spec)
     {
-        var dto = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceFiles.Without(spec)));
+        var dto = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceFiles.WithoutReferences(spec)));
         dto.TaskTemplate!.Pod = null;
         var tree = JsonSerializer.SerializeToNode(dto, WireJson.Default.ServiceSpecDto)!;
         // Kilobytes of base64 would hide the other changes.
@@ -58,16 +58,16 @@ internal static class SpecDifferences
 
     private static void CompareLists(string field, string[] before, string[] after, List<SpecChangeDto> changes)
     {
-        string[] gone = [.. before.Except(after)];
+        string[] removed = [.. before.Except(after)];
         string[] added = [.. after.Except(before)];
-        if (Commands.Contains(field) || (gone.Length == 0 && added.Length == 0))
+        if (Commands.Contains(field) || (removed.Length == 0 && added.Length == 0))
             changes.Add(new SpecChangeDto
             {
                 Field = field, Before = string.Join(' ', before), After = string.Join(' ', after),
             });
         else
         {
-            changes.AddRange(gone.Select(item => new SpecChangeDto { Field = field, Before = item }));
+            changes.AddRange(removed.Select(item => new SpecChangeDto { Field = field, Before = item }));
             changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = item }));
         }
     }

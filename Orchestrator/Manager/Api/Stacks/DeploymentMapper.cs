@@ -76,6 +76,6 @@ internal static class DeploymentMapper
             { RollbackTo: not null } => "a rollback",
             _ => "a newer deployment",
         };
-        return $"revision {number}, {kind}{(successor is { MadeBy: [_, ..] author } ? $" ({author})" : "")}";
+        return $"revision {number}, {kind}{(successor is { Author: [_, ..] author } ? $" ({author})" : "")}";
     }
 }

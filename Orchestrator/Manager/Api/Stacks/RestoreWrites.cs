@@ -33,13 +33,13 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 }, service.RegistryAuth, ct);
             case StackChangeDto.ServiceName:
                 var serviceName = Find(revision.ServiceNames, item => item.Name == name);
-                return await manager.UntilAcceptedAsync(state => RestoreName(state, serviceName), ct);
+                return await manager.CommitAsync(state => RestoreName(state, serviceName), ct);
             case StackChangeDto.Secret or StackChangeDto.Config:
                 var file = Find(revision.Files, item => item.Name == name && RollbackTarget.KindOf(item) == kind);
                 await RestoreFileAsync(file, ct);
                 return [];
             case StackChangeDto.Network:
-                RequireToWrite(kind, name, present: null);
+                RequireToWrite(kind, name, current: null);
                 var network = Find(revision.Networks, item => item.Spec.Name == name);
                 await NetworkWrites.CreateAsync(manager, network.Spec, ct);
                 return [];
@@ -48,7 +48,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 var recorded = Find(revision.BackupPolicies, item => item.Volume == name);
                 var dto = BackupMapper.Write(
                     new RollbackTarget(manager.State, revision).Resolve(recorded), revision.Stack);
-                return await manager.UntilAcceptedAsync(
+                return await manager.CommitAsync(
                     state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
             default:
                 throw ApiException.Bad(
@@ -78,22 +78,22 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             RequireToWrite(StackChangeDto.Service, owner.Spec.Name, owner);
             await ServiceWrites.ChangeAsync(
                 manager, owner.Id,
-                old => old with { Labels = old.Labels.SetItem(GatewayOptions.Domains.Label, domains) }, madeBy: "", ct);
+                old => old with { Labels = old.Labels.SetItem(GatewayOptions.Domains.Label, domains) }, author: "", ct);
         }
     }
 
     private IEnumerable<Change> RestoreName(StateSnapshot state, ServiceNameSpec recorded)
     {
-        var (present, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
-        RequireToWrite(StackChangeDto.ServiceName, recorded.Name, present);
+        var (current, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
+        RequireToWrite(StackChangeDto.ServiceName, recorded.Name, current);
         var spec = new RollbackTarget(state, revision).Resolve(recorded);
         spec = ServiceNameMapper.Read(state, ServiceNameMapper.Write(spec, spec.Network.Value));
-        if (present is not null)
+        if (current is not null)
         {
-            var handover = PortHandover.Of(state, present, spec, now);
+            var handover = PortHandover.Of(state, current, spec, now);
             if (!handover.IsEmpty)
                 manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
-            return ServiceNameWrites.Update(state, present, spec, now).Concat(handover);
+            return ServiceNameWrites.Update(state, current, spec, now).Concat(handover);
         }
         return ServiceNameWrites.Create(state, new ServiceNameRecord
         {
@@ -105,16 +105,16 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
     {
         var kind = file.IsSecret ? FileKind.Secret : FileKind.Config;
         var target = new RollbackTarget(manager.State, revision);
-        var present = target.Present(file);
-        RequireToWrite(kind.Name, file.Name, present);
+        var current = target.Current(file);
+        RequireToWrite(kind.Name, file.Name, current);
         var content = target.Content(file)
             ?? throw ApiException.Missing($"version {file.Number} of {kind.Name} {file.Name} was removed");
-        if (present is not null)
+        if (current is not null)
         {
             // Each of these is restored or removed later, so no task combines the newer spec with the older content.
             var deferred = new StackObjects(manager.State, revision.Stack).Services
                 .Where(service => !RollbackTarget.IsHook(service.Spec)).Select(service => service.Spec.Name);
-            return FileVersionWrites.AddAsync(manager, kind, present.Key, Restored, [.. deferred], ct);
+            return FileVersionWrites.AddAsync(manager, kind, current.Key, Restored, [.. deferred], ct);
         }
         var created = kind.New(FileId.From(manager.Ids.Next()), file.Name);
         return TaskFileWrites.CreateAsync(manager, kind, Restored(created), ct);
@@ -125,11 +125,11 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         };
     }
 
-    private void RequireToWrite(string kind, string name, IStoreObject? present)
+    private void RequireToWrite(string kind, string name, IStoreObject? current)
     {
-        var verb = present is null ? Verb.Create : Verb.Update;
+        var verb = current is null ? Verb.Create : Verb.Update;
         manager.Require(new Permission(verb, kind), $"it is needed to restore {kind} {name}");
-        if (present is not null && StackObjects.StackOf(present) != revision.Stack)
+        if (current is not null && StackObjects.StackOf(current) != revision.Stack)
             throw ApiException.Conflict($"{kind} {name} already exists and does not belong to stack {revision.Stack}");
     }
 }

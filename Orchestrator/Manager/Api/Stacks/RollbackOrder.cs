@@ -27,7 +27,7 @@ internal static class RollbackOrder
     public static async Task<StackRollbackDto> SubmitAsync(
         ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, CancellationToken ct)
     {
-        for (var attempt = 0; attempt < Proposing.Attempts; attempt++)
+        for (var attempt = 0; attempt < Proposals.Attempts; attempt++)
         {
             var commit = new DeploymentCommit(manager, stack, [manager.Namespace]);
             var target = find(commit.Scratch.Manager.State);
@@ -137,11 +137,11 @@ internal static class RollbackOrder
     {
         manager.Require(RemovalOf(change), $"the rollback removes {change.Name}");
         if (change.Kind == StackChangeDto.BackupPolicy)
-            return manager.UntilAcceptedAsync(
+            return manager.CommitAsync(
                 state => new BackupWrites(manager, state, change.Name).RemovePolicy(), ct);
         return change.Kind == StackChangeDto.Service
             ? ServiceWrites.RemoveAsync(manager, change.Name, ct)
-            : manager.UntilAcceptedAsync(
+            : manager.CommitAsync(
                 state => [Change.Delete(Lookups.Find(state, StoredKinds.ServiceNames, change.Name))], ct);
     }
 

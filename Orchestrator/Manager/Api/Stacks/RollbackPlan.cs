@@ -24,7 +24,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     public StackRollbackDto Write()
     {
         var services = InStartOrder(revision.Services.Where(service => !_target.IsSkipped(service.Spec)));
-        WarnOfSkippedJobs();
+        WarnAboutSkippedJobs();
         foreach (var network in revision.Networks.Select(network => network.Spec))
             if (network.Labels.GetValueOrDefault(StackLabels.Namespace) == revision.Stack
                 && state.NetworkNamed(network.Name) is null)
@@ -46,7 +46,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         Remove(
             StackChangeDto.ServiceName, _objects.ServiceNames.Select(item => item.Spec.Name),
             revision.ServiceNames.Select(item => item.Name));
-        WarnOfScope();
+        WarnAboutScope();
         return new StackRollbackDto
         {
             Revision = revision.Number,
@@ -86,7 +86,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         };
     }
 
-    private void WarnOfSkippedJobs()
+    private void WarnAboutSkippedJobs()
     {
         foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.IsOneShot))
             if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
@@ -100,7 +100,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 
     private void AddFile(RecordedFile file, List<RecordedService> services)
     {
-        var (kind, current) = (RollbackTarget.KindOf(file), _target.Present(file));
+        var (kind, current) = (RollbackTarget.KindOf(file), _target.Current(file));
         if (_target.Content(file) is not { } content)
         {
             if (current is not null)
@@ -168,7 +168,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         Remove(StackChangeDto.BackupPolicy, removed, recorded: []);
     }
 
-    private void WarnOfScope()
+    private void WarnAboutScope()
     {
         var history = new StackRevisions(state, revision.Stack);
         if (_changes.Count > 0 && history.HasExternalChanges)

@@ -43,14 +43,14 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     {
         if (IsHook(recorded))
             return true;
-        if (state.ServiceNamed(recorded.Name) is { } present)
-            return IsHook(present.Spec);
+        if (state.ServiceNamed(recorded.Name) is { } current)
+            return IsHook(current.Spec);
         return recorded.Mode.IsJob && recorded.Labels.ContainsKey(WorkloadLabels.Origin)
             && !ServiceOptions.Schedule.IsSet(recorded);
     }
 
     /// <summary>The file's current version, by name.</summary>
-    public TaskFile? Present(RecordedFile file) => Named(file.Name, file.IsSecret);
+    public TaskFile? Current(RecordedFile file) => Named(file.Name, file.IsSecret);
 
     /// <returns>the recorded version; null if a user has removed it</returns>
     public TaskFile? Content(RecordedFile file) =>
@@ -66,12 +66,12 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Forced restarts and an autoscaler's count are not rolled back.</summary>
     public ServiceSpec Resolve(ServiceSpec spec)
     {
-        var present = state.ServiceNamed(spec.Name);
+        var current = state.ServiceNamed(spec.Name);
         var secrets = spec.Template.AllSecrets();
-        spec = ServiceFiles.With(spec, one => one with { Id = File(one, secrets.Contains(one)) });
+        spec = ServiceFiles.MapReferences(spec, one => one with { Id = File(one, secrets.Contains(one)) });
         var labels = WithoutUnmetHooks(spec);
         // An upgraded chart stays upgraded. Otherwise its next deployment could repeat the install hooks.
-        if (present?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
+        if (current?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
             labels = labels.Remove(WorkloadLabels.Install);
         spec = spec with
         {
@@ -79,25 +79,25 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             Template = spec.Template with
             {
                 Networks = [.. spec.Template.Networks.Select(one => one with { Network = Network(one.Network) })],
-                ForceUpdate = (present?.Spec ?? spec).Template.ForceUpdate,
+                ForceUpdate = (current?.Spec ?? spec).Template.ForceUpdate,
             },
         };
-        spec = MaintenancePages.KeepManual(present, spec);
-        return AutoscaledReplicas.ToStore(state, present, spec, isRollback: present is not null);
+        spec = MaintenancePages.KeepManual(current, spec);
+        return AutoscaledReplicas.ToStore(state, current, spec, isRollback: current is not null);
     }
 
     private bool IsAwaited(string name) =>
-        AwaitedJobs.Contains(name) || (state.ServiceNamed(name) is { } present && OneShots.IsMigration(state, present));
+        AwaitedJobs.Contains(name) || (state.ServiceNamed(name) is { } current && OneShots.IsMigration(state, current));
 
     /// <summary>Another version of the service waits for its first run, or for a retry.</summary>
     private bool WouldStart(ServiceSpec recorded)
     {
-        if (state.ServiceNamed(recorded.Name) is not { } present
-            || TemplateIdentity.AreSameVersion(present.Spec, recorded))
+        if (state.ServiceNamed(recorded.Name) is not { } current
+            || TemplateIdentity.AreSameVersion(current.Spec, recorded))
             return false;
-        var tasks = state.TasksOf(present.Id).Values.Where(task => task.Revision == present.TemplateRevision).ToList();
+        var tasks = state.TasksOf(current.Id).Values.Where(task => task.Revision == current.TemplateRevision).ToList();
         return tasks.Exists(task => task.Desired == TaskState.Ready && !task.Status.State.IsTerminal())
-            || (tasks.Count == 0 && !present.AwaitedTasks.IsEmpty);
+            || (tasks.Count == 0 && !current.AwaitedTasks.IsEmpty);
     }
 
     /// <summary>A hook that has since failed or been pruned does not run again, so nothing may wait for it.</summary>
@@ -110,7 +110,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         if (kept.Length == awaited.Length)
             return spec.Labels;
         var label = ServiceOptions.DependsOn.Label;
-        var text = string.Join(',', kept.Select(after => $"{after.Service}:{StartOrder.Word(after.Condition)}"));
+        var text = string.Join(',', kept.Select(after => $"{after.Service}:{StartOrder.NameOf(after.Condition)}"));
         return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, text);
     }
 
@@ -126,8 +126,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Uses the name's current version, unless the service used another version than the stack.</summary>
     private FileId File(FileReference reference, bool isSecret)
     {
-        var own = revision.Files.FirstOrDefault(file => file.Name == reference.Name && file.IsSecret == isSecret);
-        var keepsVersion = own is null ? reference.IsPinned : own.Id != reference.Id;
+        var recorded = revision.Files.FirstOrDefault(file => file.Name == reference.Name && file.IsSecret == isSecret);
+        var keepsVersion = recorded is null ? reference.IsPinned : recorded.Id != reference.Id;
         return keepsVersion && FileVersions.Find(state, reference.Id) is not null
             ? reference.Id
             : Named(reference.Name, isSecret)?.Id ?? reference.Id;
@@ -138,10 +138,10 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Keeps the current credentials of the same repository, since earlier ones may be revoked.</summary>
     public RecordedBackupPolicy Resolve(RecordedBackupPolicy policy)
     {
-        var present = state.All(StoredKinds.BackupPolicies)
+        var current = state.All(StoredKinds.BackupPolicies)
             .GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, policy.Volume))?.Settings.Repository;
-        return present?.Location == policy.Settings.Repository.Location
-            ? policy with { Settings = policy.Settings with { Repository = present } }
+        return current?.Location == policy.Settings.Repository.Location
+            ? policy with { Settings = policy.Settings with { Repository = current } }
             : policy;
     }
 }

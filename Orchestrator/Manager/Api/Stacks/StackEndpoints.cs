@@ -73,7 +73,7 @@ internal sealed class StackEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var (manager, stack) = Target(http);
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => new StackObjects(state, stack).Services.Any()
                 ? throw ApiException.Conflict($"stack {stack} still has services", ErrorCodes.InUse)
                 : StackRetention.Delete(state, stack, new StackRevisions(state, stack).All),
@@ -91,19 +91,19 @@ internal sealed class StackEndpoints(ApiContext context)
             Stack = stack,
             Namespace = manager.Namespace,
             Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
-            MadeBy = manager.State.Access is null ? "" : manager.Caller.Name,
+            Author = manager.State.Access is null ? "" : manager.Caller.Name,
             RollbackTo = rollback == 0 ? null : rollback,
             OtherNamespaces = [.. http.Argument("others").Split(',', StringSplitOptions.RemoveEmptyEntries)],
         };
         if (!request.OtherNamespaces.All(Namespaces.IsValid))
             throw ApiException.Bad($"others: a namespace's name has {Namespaces.Rule}");
         if (begins && manager.State.Level >= Formats.Version05)
-            await manager.UntilAcceptedAsync(
+            await manager.CommitAsync(
                 state => new StackRevisions(state, stack).Open is null
-                    ? DeploymentLifecycle.Settle(ContextOf(manager, state), stack)
+                    ? DeploymentLifecycle.SyncHistory(ContextOf(manager, state), stack)
                     : [],
                 http.RequestAborted);
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             if (begins && request.RollbackTo is not null)
                 Find(state, stack, request.RollbackTo);
@@ -140,13 +140,13 @@ internal sealed class StackEndpoints(ApiContext context)
         AgentAbilities requested;
         try
         {
-            requested = NodeAllowances.Parse(http.Argument("requested"));
+            requested = HostAccessSetting.Parse(http.Argument("requested"));
         }
         catch (FormatException e)
         {
             throw ApiException.Bad($"requested: {e.Message}");
         }
-        var ignored = NodeAllowances.Format(IgnoredHostAccess.Of(state, service, requested));
+        var ignored = HostAccessSetting.Format(IgnoredHostAccess.Of(state, service, requested));
         return Respond.JsonAsync(
             http, new IgnoredHostAccessDto { Ignored = ignored.Split(',', StringSplitOptions.RemoveEmptyEntries) },
             StackHistoryJson.Wire.IgnoredHostAccessDto);
@@ -164,7 +164,7 @@ internal sealed class StackEndpoints(ApiContext context)
         new(state, manager.Time.GetUtcNow(), manager.Ids);
 
     private static StateSnapshot Settled(ManagerContext manager, string stack) =>
-        DeploymentLifecycle.Settled(ContextOf(manager, manager.State), stack);
+        DeploymentLifecycle.WithSyncedHistory(ContextOf(manager, manager.State), stack);
 
     private static StackRevisions HistoryOf(StateSnapshot state, string stack)
     {

@@ -28,7 +28,7 @@ internal static class StackRevisionMapper
                 { HasSucceeded: false } => "unfinished",
                 _ => "deployed",
             },
-            MadeBy = Wire.OrNull(revision.MadeBy),
+            MadeBy = Wire.OrNull(revision.Author),
             RollbackTo = revision.RollbackTo,
             Changes = Between(
                 state, index == 0 ? new() { Stack = revision.Stack } : history.All[index - 1],

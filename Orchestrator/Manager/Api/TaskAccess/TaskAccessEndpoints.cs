@@ -55,7 +55,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         var container = http.Argument(ContainerChoice.Parameter);
         var task = TaskTargets.Find(state, http.RouteText("id"), container);
         manager.Audit?.Name = TaskTargets.NameOf(state, task);
-        ServicePrivileges.RequireToEnter(manager, state, task);
+        ServicePrivileges.RequireTaskAccess(manager, state, task);
         var member = ContainerChoice.IsMember(state, task, container) ? container : "";
         if (member.Length > 0 && ContainerChoice.NodeProblem(state, task) is { } problem)
             throw ApiException.Conflict(problem);
@@ -99,7 +99,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
     }
 
     private static bool HasCredential(HttpContext http) =>
-        http.Features.Get<PageToken>() is not null || http.IsFromUser();
+        http.Features.Get<WebUiToken>() is not null || http.IsFromUser();
 
     private static Task<WebSocket> AcceptAsync(HttpContext http, string task)
     {
@@ -108,7 +108,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         var logger = http.RequestServices.GetRequiredService<ILoggerFactory>().For("Api.Tasks.TaskAccessEndpoints");
         var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
         LogAccess(logger, task, caller.Name, permission);
-        LongBody.Allow(http);
+        StreamingBody.Allow(http);
         return http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
         {
             SubProtocol = TaskAccessJson.Protocol,

@@ -15,7 +15,7 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
     private const int BufferBytes = 64 * 1024;
 
     /// <summary>The timeout for the client's request, and for one side to close after the other.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Converts the client's first message to a request for a node.</summary>
     public delegate Task<(NodeId Node, StreamRequest Request)> RequestReader(ReadOnlyMemory<byte> message);
@@ -33,13 +33,13 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
             if (stream is not null)
                 await RelayAsync(stream);
         }
-        catch (Exception e) when (IsLoss(e))
+        catch (Exception e) when (IsClosed(e))
         {
             // Clients treat a WebSocket that ends without a final frame as a failure.
         }
     }
 
-    private static bool IsLoss(Exception e) => e is WebSocketException or IOException or OperationCanceledException;
+    private static bool IsClosed(Exception e) => e is WebSocketException or IOException or OperationCanceledException;
 
     /// <returns>null on failure, after the error was sent to the client</returns>
     private async Task<NodeStream?> OpenAsync(RequestReader read, CancellationToken aborted)
@@ -62,7 +62,7 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
         {
             error = TaskFrame.Error(TaskFailure.Unavailable, $"cannot reach the task: {e.Message}");
         }
-        using var timeout = new CancellationTokenSource(Limit, manager.Time);
+        using var timeout = new CancellationTokenSource(PeerTimeout, manager.Time);
         await socket.SendAsync(error.ToBytes(), WebSocketMessageType.Binary, endOfMessage: true, timeout.Token);
         await socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, timeout.Token);
         return null;
@@ -70,7 +70,7 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
 
     private async Task<ReadOnlyMemory<byte>> ReadRequestAsync()
     {
-        using var timeout = new CancellationTokenSource(Limit, manager.Time);
+        using var timeout = new CancellationTokenSource(PeerTimeout, manager.Time);
         var request = new ArrayBufferWriter<byte>();
         while (true)
         {
@@ -88,7 +88,7 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
         using var lifetime = new CancellationTokenSource(Timeout.InfiniteTimeSpan, manager.Time);
         Task[] directions = [SendToNodeAsync(stream, lifetime.Token), SendToClientAsync(stream, lifetime.Token)];
         var first = await Task.WhenAny(directions);
-        lifetime.CancelAfter(first.IsCompletedSuccessfully ? Limit : TimeSpan.Zero);
+        lifetime.CancelAfter(first.IsCompletedSuccessfully ? PeerTimeout : TimeSpan.Zero);
         await Task.WhenAll(directions);
         await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, lifetime.Token);
     }
@@ -118,7 +118,7 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
                     return count;
             }
         }
-        catch (Exception e) when (IsLoss(e) && !ct.IsCancellationRequested)
+        catch (Exception e) when (IsClosed(e) && !ct.IsCancellationRequested)
         {
             return null;
         }

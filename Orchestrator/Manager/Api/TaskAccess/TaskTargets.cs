@@ -68,13 +68,13 @@ internal static class TaskTargets
         if (state.Tasks.GetValueOrDefault(text[(text.LastIndexOf('.') + 1)..]) is { } exact
             && (text == exact.Key || text == NameOf(state, exact)))
             return [exact];
-        if ((state.ServiceNamed(text) ?? state.Services.GetValueOrDefault(text)) is { } whole)
-            return state.TasksOf(whole.Id).Values;
+        if ((state.ServiceNamed(text) ?? state.Services.GetValueOrDefault(text)) is { } named)
+            return state.TasksOf(named.Id).Values;
         for (var dot = text.LastIndexOf('.'); dot > 0; dot = text.LastIndexOf('.', dot - 1))
         {
-            var place = text[(dot + 1)..];
+            var suffix = text[(dot + 1)..];
             if (state.ServiceNamed(text[..dot]) is { } service
-                && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, place)).ToList() is [_, ..] tasks)
+                && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, suffix)).ToList() is [_, ..] tasks)
                 return tasks;
         }
         if (WithOrdinal(state, text) is { } replicas)
@@ -89,7 +89,7 @@ internal static class TaskTargets
     {
         var dash = text.LastIndexOf('-');
         if (dash <= 0
-            || !int.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var at))
+            || !int.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal))
             return null;
         var stem = text[..dash];
         var services = state.ServiceNamed(stem) is { } named
@@ -99,16 +99,16 @@ internal static class TaskTargets
         return services switch
         {
             [] => null,
-            [var only] => state.TasksOf(only.Id).Values.Where(task => task.Slot == at + 1L),
+            [var only] => state.TasksOf(only.Id).Values.Where(task => task.Slot == ordinal + 1L),
             _ => throw ApiException.Conflict(
                 $"several services have a task {text}: use the name that \"swarmnet get pods\" shows"),
         };
     }
 
-    private static bool IsAt(StateSnapshot state, ServiceTask task, string place) =>
-        (task.Slot > 0 && task.Slot.ToString(CultureInfo.InvariantCulture) == place)
+    private static bool IsAt(StateSnapshot state, ServiceTask task, string suffix) =>
+        (task.Slot > 0 && task.Slot.ToString(CultureInfo.InvariantCulture) == suffix)
         || (NodeOf(state, task) is { } node
-            && (node.Key == place || place.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)));
+            && (node.Key == suffix || suffix.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)));
 
     private static Node? NodeOf(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } node ? state.Nodes.GetValueOrDefault(node.Value) : null;

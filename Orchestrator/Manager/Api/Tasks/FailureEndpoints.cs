@@ -46,6 +46,6 @@ internal sealed class FailureEndpoints(ApiContext context)
         Err = task.Status.State == TaskState.Complete
             ? "exited with code 0, but the restart policy expects it to keep running: keep the program in the "
                 + "foreground, or run it once with \"restart: on-failure\" in Compose or --restart-condition on-failure"
-            : Wire.OrNull(task.Status.Error) ?? task.Status.State.Word(),
+            : Wire.OrNull(task.Status.Error) ?? task.Status.State.Name(),
     };
 }

@@ -22,7 +22,7 @@ internal sealed class TaskEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var state = ListsWholeNode(http, manager.Caller) ? manager.State.Unscoped : manager.State;
+        var state = ListsAllNamespaces(http, manager.Caller) ? manager.State.Unscoped : manager.State;
         var mapper = new TaskMapper(state);
         IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(task =>
         {
@@ -36,7 +36,7 @@ internal sealed class TaskEndpoints(ApiContext context)
     }
 
     /// <summary>Before draining a node, a cluster-wide caller must see its tasks in all namespaces.</summary>
-    private static bool ListsWholeNode(HttpContext http, Caller caller)
+    private static bool ListsAllNamespaces(HttpContext http, Caller caller)
     {
         var isClusterWide = caller.Namespace == Namespaces.Default && NamespacePrefix.Selected(http) is null
             && caller.Has(new Permission(Verb.Read, "task"), Namespaces.All);

@@ -26,11 +26,11 @@ internal static class TaskList
             && (kept is null || (IsUpToDate(state, task, checks) && !checks[task.ServiceId].RunsTemplate(task)) == kept)
             && filters.AnyPrefix("id", task.Id.Value)
             && filters.Any("runtime", runtime => runtime == "container")
-            && SpecFits(state, task, filters));
+            && SpecMatches(state, task, filters));
     }
 
     /// <summary>For a removed service, matches the name and labels of the task's revision.</summary>
-    private static bool SpecFits(StateSnapshot state, ServiceTask task, ListFilters filters)
+    private static bool SpecMatches(StateSnapshot state, ServiceTask task, ListFilters filters)
     {
         if (filters["name"].Count == 0 && filters["label"].Count == 0)
             return true;
@@ -60,15 +60,15 @@ internal static class TaskList
             return false;
         if (!checks.TryGetValue(service.Id, out var check))
             checks[service.Id] = check = new UpToDate(state, service);
-        return task.Revision == service.TemplateRevision || (task.Desired <= TaskState.Complete && check.Is(task));
+        return task.Revision == service.TemplateRevision || (task.Desired <= TaskState.Complete && check.Includes(task));
     }
 
-    private static TaskState DesiredState(string word)
+    private static TaskState DesiredState(string text)
     {
         foreach (var state in Enum.GetValues<TaskState>())
-            if (state.Word() == word)
+            if (state.Name() == text)
                 return state;
-        throw ApiException.Bad($"Invalid filter 'desired-state={word}'");
+        throw ApiException.Bad($"Invalid filter 'desired-state={text}'");
     }
 
     private static bool? Flag(ListFilters filters, string name) => filters[name] switch

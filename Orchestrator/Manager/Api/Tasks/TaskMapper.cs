@@ -34,17 +34,17 @@ internal sealed class TaskMapper(StateSnapshot state)
         Spec = Template(task),
         ServiceId = task.ServiceId.Value,
         Slot = IsNumberedJob(task) ? task.Slot - 1 : task.Slot,
-        NodeId = (task.NodeId ?? task.OnlyNode)?.Value,
+        NodeId = (task.NodeId ?? task.PinnedNode)?.Value,
         JobIteration = task.Run == 0 ? null : new ObjectVersionDto { Index = task.Run },
         Status = Status(task, _blocked.ReasonOf(task)),
-        DesiredState = Restarts.DesiredOf(state, task).Word(),
+        DesiredState = Restarts.DesiredOf(state, task).Name(),
         NetworksAttachments = Wire.ListOrNull([.. Networks(task)], network => network),
         GenericResources = Wire.ListOrNull(task.Grant?.Generic ?? [], ResourceMapper.Generic),
     };
 
     /// <summary>The name that filters match: <c>service.slot.taskid</c>, with the node ID in place of slot 0.</summary>
     public static string NameOf(ServiceSpec spec, ServiceTask task) =>
-        task.Slot == 0 ? $"{spec.Name}.{task.NodeId ?? task.OnlyNode}.{task.Id}" : $"{spec.Name}.{task.Slot}.{task.Id}";
+        task.Slot == 0 ? $"{spec.Name}.{task.NodeId ?? task.PinnedNode}.{task.Id}" : $"{spec.Name}.{task.Slot}.{task.Id}";
 
     private static ImmutableSortedDictionary<string, string> Labels(ServiceTask task)
     {
@@ -66,7 +66,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private TaskStatusDto Status(ServiceTask task, string? blocked) => new()
     {
         Timestamp = task.Status.Timestamp,
-        State = task.Status.CurrentState.Word(),
+        State = task.Status.CurrentState.Name(),
         Message = Wire.OrNull(task.Status.Message),
         Err = Wire.OrNull(Problem(task)),
         Restarting = task.Status.Details.Kind == TaskErrorKind.Restarting ? true : null,
@@ -97,8 +97,8 @@ internal sealed class TaskMapper(StateSnapshot state)
             return task.Status.Error;
         if (task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
             && state.Service(task.ServiceId) is { } service
-            && (StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)) is { } waits)
-            return waits;
+            && (StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)) is { } wait)
+            return wait;
         var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason;
         return task.Eviction?.Reason ?? suspended
             ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task);
@@ -117,7 +117,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private string Notice(ServiceTask task, string? blocked)
     {
         var notice = blocked is null ? task.Status.Notice : $"not stopped yet, because {blocked}";
-        if (blocked is null && Primaries.Passes(state, task) && IsPrimary(task) == false)
+        if (blocked is null && Primaries.PassesProbe(state, task) && IsPrimary(task) == false)
             notice = "also passes the role probe, but only one task is the primary";
         if (task.Status.ImageVolumes.IsEmpty)
             return notice;
@@ -139,7 +139,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             return null;
         if (!_writers.TryGetValue(task.ServiceId, out var writers))
             _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);
-        if (writers.PredecessorOf(task) is not { } old || (old.ServiceId == task.ServiceId && old.Place == task.Place))
+        if (writers.PredecessorOf(task) is not { } old || (old.ServiceId == task.ServiceId && old.SlotKey == task.SlotKey))
             return null;
         var name = state.SpecOf(old).Namespace == state.SpecOf(task).Namespace
             ? $"task {state.NameOf(old)}.{old.Id}"

@@ -11,11 +11,11 @@ internal static class TaskWrites
 {
     /// <summary>Like the deletion of a pod in Kubernetes, this ignores disruption budgets.</summary>
     public static Task ReplaceAsync(ManagerContext manager, string id, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state =>
+        manager.CommitAsync(state =>
         {
             var task = Lookups.Task(state, id);
-            ServicePrivileges.RequireToEnter(manager, state, task);
-            if (Restarts.IsLast(state, task))
+            ServicePrivileges.RequireTaskAccess(manager, state, task);
+            if (Restarts.IsFinal(state, task))
                 throw ApiException.Conflict($"task {state.NameOf(task)} has ended, and is not restarted");
             if (task.Desired > TaskState.Complete)
                 return [];

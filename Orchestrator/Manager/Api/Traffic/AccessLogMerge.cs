@@ -34,7 +34,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var nodes = TrafficPoll.NodesOf(manager.State).ToDictionary(node => node.Id, node => new NodeFeed(node));
         ChannelReader<AccessLogLineDto>[] past = [.. nodes.Values.Select(feed => feed.Past.Reader)];
-        var reading = _new.Writer.EndWithAsync(ReadNodesAsync(nodes, lifetime.Token));
+        var reading = _new.Writer.CompleteAfterAsync(ReadNodesAsync(nodes, lifetime.Token));
         try
         {
             await WritePastAsync(past, write, ct);

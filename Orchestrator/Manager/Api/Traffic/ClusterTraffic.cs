@@ -83,7 +83,7 @@ internal sealed class ClusterTraffic
         public static RequestRatesDto Write(RateSum[] sums)
         {
             double[] buckets =
-                [.. Enumerable.Range(0, RequestCounters.Bounds.Length + 1).Select(at => Of(sum => sum._buckets[at]))];
+                [.. Enumerable.Range(0, RequestCounters.Bounds.Length + 1).Select(i => Of(sum => sum._buckets[i]))];
             return new RequestRatesDto
             {
                 Requests = Round(Of(sum => sum._requests)), Errors = Round(Of(sum => sum._errors)),
@@ -105,8 +105,8 @@ internal sealed class ClusterTraffic
             _errors += Rate(row.Errors());
             _retries += Rate(row.Retries);
             _limited += Rate(row.Limited);
-            for (var at = 0; at < Math.Min(_buckets.Length, row.Buckets.Length); at++)
-                _buckets[at] += Rate(row.Buckets[at]);
+            for (var i = 0; i < Math.Min(_buckets.Length, row.Buckets.Length); i++)
+                _buckets[i] += Rate(row.Buckets[i]);
 
             double Rate(double count) => Math.Max(0, count) / seconds;
         }

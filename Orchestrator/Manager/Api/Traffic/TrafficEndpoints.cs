@@ -46,7 +46,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
 
     private static AccessLogStreamRequest RequestOf(HttpContext http, ManagerContext manager)
     {
-        var (state, since, name) = (manager.State, http.Moment("since"), http.Argument("service"));
+        var (state, since, name) = (manager.State, http.Timestamp("since"), http.Argument("service"));
         var tail = http.Argument("tail") == "all" ? null : http.Number("tail", "line");
         if (tail > MaxTail)
             throw ApiException.Bad($"tail must be at most {MaxTail}, or all");

@@ -10,7 +10,7 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
     private readonly Node[] _nodes =
     [
         .. state.Nodes.Values.Where(node => node is { IsReady: true, Spec.Availability: Availability.Active }
-            && PlacementFit.ReasonAgainst(node, service.Spec) is null),
+            && PlacementFit.RejectionOf(node, service.Spec) is null),
     ];
 
     /// <summary>The CPU capacity of the smallest node, in nanocores.</summary>
@@ -33,12 +33,12 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
         }).TotalReservations()!;
         if (next.NanoCpus <= old.NanoCpus && next.MemoryBytes <= old.MemoryBytes)
             return null;
-        var own = state.TasksOf(service.Id).Values.Where(TaskTable.HoldsNode).ToLookup(
+        var current = state.TasksOf(service.Id).Values.Where(TaskTable.HoldsNode).ToLookup(
             task => task.NodeId!.Value, task => state.SpecOf(task).Template.TotalReservations() ?? new());
-        long[] perNode = [.. _nodes.Select(node => TasksFitting(node, own[node.Id], next))];
+        long[] perNode = [.. _nodes.Select(node => TasksFitting(node, current[node.Id], next))];
         var (fitting, desired) = service.Spec.Mode.IsPerNode
             ? (perNode.LongCount(tasks => tasks > 0), _nodes.Length)
-            : (perNode.Sum(), long.CreateSaturating(state.ScaledSpecOf(service).Mode.AtOnce));
+            : (perNode.Sum(), long.CreateSaturating(state.ScaledSpecOf(service).Mode.Concurrency));
         if (fitting == 0)
             return "no node has room for a task with these reservations";
         return fitting < desired
@@ -57,6 +57,6 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
         return Math.Min(Fit(cpu, task.NanoCpus), Fit(memory, task.MemoryBytes));
     }
 
-    private static long Fit(long free, long each) =>
-        each == 0 ? int.MaxValue : Math.Clamp(free / each, 0, int.MaxValue);
+    private static long Fit(long free, long perTask) =>
+        perTask == 0 ? int.MaxValue : Math.Clamp(free / perTask, 0, int.MaxValue);
 }

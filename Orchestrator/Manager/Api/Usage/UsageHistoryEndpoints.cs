@@ -74,9 +74,9 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         return key => Read(manager, key, now - period, now, (int)step);
     }
 
-    private static int PeriodOf(HttpContext http, int byDefault)
+    private static int PeriodOf(HttpContext http, int defaultPeriod)
     {
-        var period = http.Number("period", "whole") ?? (ulong)byDefault;
+        var period = http.Number("period", "whole") ?? (ulong)defaultPeriod;
         if (period < MinPeriod || period > (ulong)HistoryTier.Coarsest.Retention)
             throw ApiException.Bad(
                 $"period: must be from {MinPeriod} to {HistoryTier.Coarsest.Retention} seconds (14 days)");

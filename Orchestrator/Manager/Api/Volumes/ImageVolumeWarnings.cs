@@ -23,7 +23,7 @@ internal static class ImageVolumeWarnings
             return [];
         // The registry is queried only for images that are pinned to a digest.
         if (!spec.Template.AnyContainer(
-            container => ImageName.IsFixed(container.Image) || EnginesFor(context, manager, container.Image).Any()))
+            container => ImageName.IsImmutable(container.Image) || EnginesFor(context, manager, container.Image).Any()))
             return [];
         using var timeout = new CancellationTokenSource(LookupTimeout, context.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);

@@ -15,7 +15,7 @@ internal static class TwoWriterWarnings
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
         if (DatabaseImages.IsDatabase(spec.Template.Container) && mount.Type == MountType.Volume
             && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BoundPath(mount.Volume?.Driver) is null
-            && !Exclusiveness.IsOnePerSlot(spec))
+            && !ExclusiveServices.IsOnePerSlot(spec))
             yield return $"{subject}if its node is cut off, a second database server starts on the shared {data} while "
                 + $"the first one still runs: add --exclusive (label {ServiceOptions.Exclusive.Label})";
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })

@@ -65,5 +65,5 @@ internal static class VolumeDiagnosis
                     + $"--node {host} --copy {found.Name} {EngineNames.Arguments(used.Name)}");
     }
 
-    private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.PlainName);
+    private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.DisplayName);
 }

@@ -43,7 +43,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var manager = RequireMoves(http);
         ImmutableArray<Change> changes = [];
-        await manager.UntilAcceptedAsync(state => changes = decide(manager, state), http.RequestAborted);
+        await manager.CommitAsync(state => changes = decide(manager, state), http.RequestAborted);
         var move = (VolumeMove)changes[0].Value!;
         var dto = VolumeMoveMapper.ToDto(move);
         if (!move.IsCancelRequested)
@@ -115,7 +115,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private async Task WriteAsync(HttpContext http, Func<VolumeWrites, Node?, IEnumerable<Change>> decide)
     {
         var manager = RequireManager(http);
-        await manager.UntilAcceptedAsync(
+        await manager.CommitAsync(
             state => decide(
                 new VolumeWrites(state, EngineNameOf(http, manager), manager.Ids.Next(), manager.Time.GetUtcNow()),
                 NodeOf(http, state)),

@@ -10,7 +10,7 @@ internal static class VolumeMoveMapper
     public static VolumeMoveDto ToDto(VolumeMove move) => new()
     {
         Id = move.Id,
-        Volumes = [.. move.Volumes.Select(EngineNames.Plain)],
+        Volumes = [.. move.Volumes.Select(EngineNames.DisplayName)],
         From = move.SourceName,
         To = move.TargetName,
         Phase = move.Phase switch
@@ -31,7 +31,7 @@ internal static class VolumeMoveMapper
         TotalBytes = move.TotalBytes,
         CreatedAt = move.Meta.CreatedAt,
         StoppedAt = move.StoppedAt,
-        EndedAt = move.IsOver ? move.PhaseSince : null,
+        EndedAt = move.IsFinished ? move.PhaseSince : null,
     };
 
     /// <summary>Names are qualified, because a drain concerns all namespaces.</summary>
@@ -43,7 +43,7 @@ internal static class VolumeMoveMapper
             Moves =
             [
                 .. MoveRecords.AllIn(state)
-                    .Where(move => move.Source == node.Id && (!move.IsOver || move.Drain == request))
+                    .Where(move => move.Source == node.Id && (!move.IsFinished || move.Drain == request))
                     .OrderBy(move => move.Meta.CreatedAt)
                     .Select(move => ToDto(move) with { Volumes = [.. move.Volumes.Select(Qualified)] }),
             ],
@@ -52,5 +52,5 @@ internal static class VolumeMoveMapper
     }
 
     private static string Qualified(string name) =>
-        Namespaces.Qualify(EngineNames.NamespaceOf(name), EngineNames.Plain(name));
+        Namespaces.Qualify(EngineNames.NamespaceOf(name), EngineNames.DisplayName(name));
 }

@@ -22,7 +22,7 @@ internal sealed class VolumeView(StateSnapshot state)
     public IEnumerable<ClusterVolumeDto> Describe(IEnumerable<Volume> volumes) =>
         volumes.GroupBy(volume => volume.Name).Select(copies => new ClusterVolumeDto
         {
-            Name = EngineNames.Plain(copies.Key),
+            Name = EngineNames.DisplayName(copies.Key),
             Node = copies.FirstOrDefault(copy => copy.IsBound)?.Hostname ?? "",
             Copies =
             [
@@ -41,7 +41,7 @@ internal sealed class VolumeView(StateSnapshot state)
         {
             null => "removed",
             { IsReady: true, Spec.Availability: Availability.Drain } => "drained",
-            var node => node.Status.State.Word(),
+            var node => node.Status.State.Name(),
         },
         EngineName = volume.EngineName,
         State = volume switch
@@ -57,7 +57,7 @@ internal sealed class VolumeView(StateSnapshot state)
         Slots = volume.Slots,
         UsedBy = NamesOf(_users.UsersOf(volume)),
         FailsOver = NamesOf(_users.UsersOf(volume).Where(
-            task => task.OnlyNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
+            task => task.PinnedNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
         Operation = volume.Hold?.Reason,
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),

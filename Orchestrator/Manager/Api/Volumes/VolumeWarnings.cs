@@ -45,21 +45,21 @@ internal static class VolumeWarnings
             var previous = old?.Spec.Template.AllMounts().FirstOrDefault(
                 other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
             if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
-                yield return VolumeDrivers.OptionsIgnored(EngineNames.Plain(name), where);
+                yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
             if (previous is null && ExcludedCopy(state, spec, name) is { } host)
-                yield return $"volume {EngineNames.Plain(name)} is on node {host}, which the service's constraints "
+                yield return $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
                     + "exclude: its tasks cannot use that data";
             var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
             var isNewlyShared = isShared && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous));
             if (isNewlyShared && !ServiceOptions.VolumeFailover.Of(spec))
-                yield return SharingWarning(state, name, EngineNames.Plain(name));
+                yield return SharingWarning(state, name, EngineNames.DisplayName(name));
         }
     }
 
     private static IEnumerable<string> OfScalingDown(StateSnapshot state, Service service) =>
         state.TasksOf(service.Id).Values.Select(task => VolumeHolds.RestoredBy(state, task)).OfType<Volume>()
-            .Select(copy => $"{VolumeHolds.TextOf(copy)}, so its task stops only after the restore. To cancel the "
+            .Select(copy => $"{VolumeHolds.ReasonOf(copy)}, so its task stops only after the restore. To cancel the "
                 + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
 
     private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)

@@ -34,7 +34,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         var now = manager.Time.GetUtcNow();
         IReadOnlyList<PageTokenDto> list =
         [
-            .. manager.Store.Current.PageTokens.Values.Where(token => token.ExpiresAt > now)
+            .. manager.Store.Current.WebUiTokens.Values.Where(token => token.ExpiresAt > now)
                 .OrderBy(token => token.Meta.CreatedAt).Select(Write),
         ];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListPageTokenDto);
@@ -49,24 +49,24 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
             ? [AccessRole.WebUiViewer]
             : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
         foreach (var role in roles)
-            RoleBindings.RequireHeld(manager.Caller, new Grant(role, Namespaces.All), "a web UI token has it");
+            RoleBindings.RequireCallerHas(manager.Caller, new Grant(role, Namespaces.All), "a web UI token has it");
         var lifetime = request.Seconds == 0 ? DefaultLifetime : LifetimeOf(request.Seconds);
-        var webUi = context.Page ?? throw ApiException.Unavailable(
+        var webUi = context.WebUi ?? throw ApiException.Unavailable(
             "the web UI is not served on this host: see --ui-addr");
         var now = manager.Time.GetUtcNow();
         var token = AccessToken.Create(manager.Ids);
-        var stored = new PageToken
+        var stored = new WebUiToken
         {
             Id = token.Id,
             Meta = ObjectMeta.New(now),
             Digest = token.Digest(),
             ExpiresAt = now + lifetime,
-            LooksOnly = request.LooksOnly,
+            IsReadOnly = request.LooksOnly,
         };
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
-            PageToken[] expired = [.. state.PageTokens.Values.Where(old => old.ExpiresAt <= now)];
-            return state.PageTokens.Count - expired.Length < MaxTokens
+            WebUiToken[] expired = [.. state.WebUiTokens.Values.Where(old => old.ExpiresAt <= now)];
+            return state.WebUiTokens.Count - expired.Length < MaxTokens
                 ? [.. expired.Select(Change.Delete), Change.Create(stored)]
                 : throw ApiException.Conflict($"the limit of {MaxTokens} web UI tokens is reached: revoke some");
         }, http.RequestAborted);
@@ -78,8 +78,8 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var id = http.RouteText("id");
-        await context.RequireManager(http).UntilAcceptedAsync(
-            state => state.PageTokens.TryGetValue(id, out var token)
+        await context.RequireManager(http).CommitAsync(
+            state => state.WebUiTokens.TryGetValue(id, out var token)
                 ? [Change.Delete(token)]
                 : throw ApiException.Missing($"web UI token {id} not found"),
             http.RequestAborted);
@@ -91,10 +91,10 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         : throw ApiException.Bad(
             $"Seconds: a token's lifetime must be from 1 second to {MaxLifetime.TotalDays:0} days");
 
-    private static PageTokenDto Write(PageToken token) => new()
+    private static PageTokenDto Write(WebUiToken token) => new()
     {
         Id = token.Id,
-        LooksOnly = token.LooksOnly,
+        LooksOnly = token.IsReadOnly,
         CreatedAt = token.Meta.CreatedAt,
         ExpiresAt = token.ExpiresAt,
     };

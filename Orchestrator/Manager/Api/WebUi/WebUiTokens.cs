@@ -9,18 +9,18 @@ namespace Orchestrator.Manager.Api.WebUi;
 internal static class WebUiTokens
 {
     /// <returns>null unless the text is a valid token, including its secret</returns>
-    public static PageToken? Verify(ApiContext api, string text) =>
-        AccessToken.TryParse(text) is { } given && Find(api, given.Id) is { } token && given.Fits(token.Digest)
+    public static WebUiToken? Verify(ApiContext api, string text) =>
+        AccessToken.TryParse(text) is { } given && Find(api, given.Id) is { } token && given.Matches(token.Digest)
             ? token
             : null;
 
     /// <returns>null when the token has expired or was revoked, or this node is not a manager</returns>
-    public static PageToken? Find(ApiContext api, string id) => api.Manager is { } manager
-        && manager.Store.Current.PageTokens.TryGetValue(id, out var token) && token.ExpiresAt > manager.Time.GetUtcNow()
+    public static WebUiToken? Find(ApiContext api, string id) => api.Manager is { } manager
+        && manager.Store.Current.WebUiTokens.TryGetValue(id, out var token) && token.ExpiresAt > manager.Time.GetUtcNow()
         ? token
         : null;
 
-    public static Caller CallerOf(PageToken token, AccessRole role) => new($"web UI token {token.Id}", role);
+    public static Caller CallerOf(WebUiToken token, AccessRole role) => new($"web UI token {token.Id}", role);
 
     /// <summary>Responds to a request without a valid token.</summary>
     public static Task RejectAsync(HttpContext http, ApiContext api) => api.Manager is null

@@ -36,10 +36,10 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var (hook, secret) = await DeployWebhookWrites.CreateAsync(
             manager, http.Argument("service"), http.RequestAborted);
-        var answer = WebhookMapper.Write(hook, manager.State);
-        answer.Path = DeployWebhookHandler.PathOf(secret);
-        answer.Address = context.HookAddress;
-        await Respond.JsonAsync(http, StatusCodes.Status201Created, answer, WireJson.Default.ServiceHookDto);
+        var dto = WebhookMapper.Write(hook, manager.State);
+        dto.Path = DeployWebhookHandler.PathOf(secret);
+        dto.Address = context.HookAddress;
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceHookDto);
     }
 
     private async Task RemoveAsync(HttpContext http)

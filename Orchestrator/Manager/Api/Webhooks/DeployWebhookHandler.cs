@@ -33,7 +33,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
     public void Map(IEndpointRouteBuilder routes) =>
         routes.MapPost(PathOf("{secret}"), UpdateAsync).Requires(Verb.Update, "service-image");
 
-    /// <summary>Replaces <see cref="RequestGate"/>, which logs and traces paths.</summary>
+    /// <summary>Replaces <see cref="RequestMiddleware"/>, which logs and traces paths.</summary>
     public async Task HandleErrorsAsync(HttpContext http, RequestDelegate next)
     {
         try
@@ -42,7 +42,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
         {
-            var expected = RequestGate.ToApiError(e);
+            var expected = RequestMiddleware.ToApiError(e);
             if (expected is null)
                 LogFailed(e);
             await Respond.ErrorAsync(http, expected ?? new ApiException(

@@ -22,7 +22,7 @@ internal static class DeployWebhookWrites
             ServiceId = Lookups.Service(manager.State, service).Id,
             Hash = token.Digest(),
         };
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var target = Lookups.Service(state, hook.ServiceId.Value);
             return state.ServiceHooks.Values.Count(other => other.ServiceId == target.Id) < MaxHooks
@@ -34,11 +34,11 @@ internal static class DeployWebhookWrites
     }
 
     public static Task RemoveAsync(ManagerContext manager, string id, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.ServiceHook(state, id))], ct);
+        manager.CommitAsync(state => [Change.Delete(Lookups.ServiceHook(state, id))], ct);
 
     /// <returns>null if no webhook has this secret, or its service was removed</returns>
     public static ServiceHook? Find(StateSnapshot state, AccessToken secret) =>
-        state.ServiceHooks.TryGetValue(secret.Id, out var hook) && secret.Fits(hook.Hash)
+        state.ServiceHooks.TryGetValue(secret.Id, out var hook) && secret.Matches(hook.Hash)
             && state.Service(hook.ServiceId) is not null
             ? hook
             : null;

@@ -34,7 +34,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
         var isSigned = WebhookMapper.TargetOf(spec) == HookTarget.Http;
-        var generated = isSigned && string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
+        var generated = isSigned && string.IsNullOrEmpty(spec.Secret) ? SigningSecret.Create(manager.Ids) : null;
         var id = HookId.From(manager.Ids.Next());
         var hook = WebhookMapper.Read(spec with { Secret = generated ?? spec.Secret }, id, manager.State);
         await EventWebhookWrites.CreateAsync(manager, hook, http.RequestAborted);
@@ -52,7 +52,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
     private Task RedeliverAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), http.RouteText("id"));
-        var sending = (http.Place("place"), http.Place("from")) switch
+        var sending = (http.Cursor("place"), http.Cursor("from")) switch
         {
             ({ } cursor, null) => EventWebhookWrites.RedeliverOneAsync(manager, name, cursor, http.RequestAborted),
             (null, { } from) => EventWebhookWrites.RewindAsync(manager, name, from, http.RequestAborted),

@@ -30,7 +30,7 @@ internal static class EventWebhookValidator
         ListFilters.Validate(hook.Filters, EventFilter.Keys);
         if (hook.Target != HookTarget.Http && hook.Secret.Length > 0)
             throw ApiException.Bad("Secret: events for NATS, Slack and plugins are not signed: remove the secret");
-        if (hook.Target == HookTarget.Http && !SigningSecret.IsOne(hook.Secret))
+        if (hook.Target == HookTarget.Http && !SigningSecret.IsValid(hook.Secret))
             throw ApiException.Bad("Secret: expected whsec_ followed by a base64-encoded key of 24 to 64 bytes. To "
                 + "generate one: echo \"whsec_$(openssl rand -base64 32)\"");
     }

@@ -22,7 +22,7 @@ internal static class EventWebhookWrites
             throw ApiException.Bad($"Url: '{hook.PluginName}' is not an enabled plugin with the extension point "
                 + "\"events\": see swarmnet plugin ls");
         var created = hook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
-        return manager.UntilAcceptedAsync(state =>
+        return manager.CommitAsync(state =>
         {
             if (state.Named(StoredKinds.Hooks, hook.Name) is not null)
                 throw ApiException.Conflict($"event webhook {hook.Name} already exists");
@@ -34,27 +34,27 @@ internal static class EventWebhookWrites
     }
 
     public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
-        manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.Hook(state, name))], ct);
+        manager.CommitAsync(state => [Change.Delete(Lookups.Hook(state, name))], ct);
 
     /// <summary>Redelivers one event, regardless of its earlier outcome.</summary>
     public static Task RedeliverOneAsync(
-        ManagerContext manager, string name, EventPlace cursor, CancellationToken ct) =>
-        ChangeAsync(manager, name, cursor, progress => progress.Again.Contains(cursor)
+        ManagerContext manager, string name, EventCursor cursor, CancellationToken ct) =>
+        ChangeAsync(manager, name, cursor, progress => progress.Redeliveries.Contains(cursor)
             ? progress
-            : progress with { Again = progress.Again.Add(cursor) }, ct);
+            : progress with { Redeliveries = progress.Redeliveries.Add(cursor) }, ct);
 
     /// <summary>Rewinds the webhook's cursor, which redelivers this event and all later ones.</summary>
-    public static Task RewindAsync(ManagerContext manager, string name, EventPlace cursor, CancellationToken ct) =>
+    public static Task RewindAsync(ManagerContext manager, string name, EventCursor cursor, CancellationToken ct) =>
         ChangeAsync(manager, name, cursor, progress => progress with
         {
-            Done = cursor.JustBefore,
-            Stuck = null,
-            Aside = progress.Aside.RemoveAll(item => item.Place.IsBehind(cursor.JustBefore)),
+            Cursor = cursor.JustBefore,
+            Blocking = null,
+            Deferred = progress.Deferred.RemoveAll(item => item.Cursor.IsAfter(cursor.JustBefore)),
         }, ct);
 
     private static async Task ChangeAsync(
-        ManagerContext manager, string name, EventPlace cursor, Func<HookProgress, HookProgress> change,
-        CancellationToken ct) => await manager.UntilAcceptedAsync(state =>
+        ManagerContext manager, string name, EventCursor cursor, Func<HookProgress, HookProgress> change,
+        CancellationToken ct) => await manager.CommitAsync(state =>
     {
         var hook = Lookups.Hook(state, name);
         if (state.Events.Find(cursor) is null)

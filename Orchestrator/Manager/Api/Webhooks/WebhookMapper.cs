@@ -14,11 +14,11 @@ internal static class WebhookMapper
         Id = id,
         Name = dto.Name ?? "",
         Url = dto.Url ?? "",
-        Events = Wire.Texts(dto.Events),
-        Filters = Wire.Texts(dto.Filters),
+        Events = Wire.Strings(dto.Events),
+        Filters = Wire.Strings(dto.Filters),
         Secret = dto.Secret ?? "",
         AllowsLocal = dto.AllowLocal ?? false,
-        Progress = new HookProgress { Done = EventPlace.Behind(state.Index) },
+        Progress = new HookProgress { Cursor = EventCursor.After(state.Index) },
         Target = TargetOf(dto),
         Heartbeat = dto.Heartbeat is { } interval ? TimeSpan.FromTicks(interval / TimeSpan.NanosecondsPerTick) : null,
         Nats = dto.Nats is { } nats ? Read(nats) : TargetOf(dto) == HookTarget.Nats ? new NatsSettings() : null,
@@ -61,13 +61,13 @@ internal static class WebhookMapper
             Nats = hook.Nats is { } nats ? Write(nats) : null,
             Heartbeat = hook.Heartbeat is { } interval ? Wire.Nanoseconds(interval) : null,
         },
-        Done = Text(hook.Progress.Done),
-        Problem = Pending(hook.Progress).MaxBy(delivery => delivery.LastTry) is { } last ? ErrorOf(last) : null,
+        Done = Text(hook.Progress.Cursor),
+        Problem = Pending(hook.Progress).MaxBy(delivery => delivery.LastAttempt) is { } last ? ErrorOf(last) : null,
     };
 
     /// <summary>Pending deliveries first, then past ones, newest first.</summary>
     public static IReadOnlyList<HookDeliveryDto> WriteDeliveries(HookProgress progress) =>
-        [.. Pending(progress).Concat(progress.Past.Reverse()).Select(Write)];
+        [.. Pending(progress).Concat(progress.History.Reverse()).Select(Write)];
 
     public static ServiceHookDto Write(ServiceHook hook, StateSnapshot state) => new()
     {
@@ -105,11 +105,11 @@ internal static class WebhookMapper
         delivery.Status == 0 ? delivery.Error : $"{delivery.Error} ({delivery.Status})";
 
     private static ImmutableArray<HookDelivery> Pending(HookProgress progress) =>
-        progress.Stuck is { } stuck ? [stuck, .. progress.Aside] : progress.Aside;
+        progress.Blocking is { } stuck ? [stuck, .. progress.Deferred] : progress.Deferred;
 
     private static HookDeliveryDto Write(HookDelivery delivery) => new()
     {
-        Place = Text(delivery.Place),
+        Place = Text(delivery.Cursor),
         Event = delivery.Event,
         Subject = delivery.Name.Length > 0 ? delivery.Name : delivery.Subject,
         State = delivery.Outcome switch
@@ -118,14 +118,14 @@ internal static class WebhookMapper
             HookOutcome.Delivered => "delivered",
             HookOutcome.GivenUp => "given up",
         },
-        Tries = delivery.Tries,
-        LastTry = delivery.LastTry,
-        NextTry = delivery.NextTry,
+        Tries = delivery.Attempts,
+        LastTry = delivery.LastAttempt,
+        NextTry = delivery.NextAttempt,
         Status = delivery.Status == 0 ? null : delivery.Status,
         Error = Wire.OrNull(delivery.Error),
     };
 
     /// <summary>A cursor after all events of a Raft entry is written as just the entry's index.</summary>
-    private static string Text(EventPlace cursor) =>
-        cursor == EventPlace.Behind(cursor.Index) ? $"{cursor.Index}" : $"{cursor}";
+    private static string Text(EventCursor cursor) =>
+        cursor == EventCursor.After(cursor.Index) ? $"{cursor.Index}" : $"{cursor}";
 }

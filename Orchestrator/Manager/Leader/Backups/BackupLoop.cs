@@ -33,7 +33,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         finally
         {
             foreach (var step in _steps.Values)
-                using (step.Life)
+                using (step.Lifetime)
                     await step.Work;
         }
     }
@@ -70,11 +70,11 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         foreach (var (id, step) in _steps.ToArray())
             if (step.Work.IsCompleted)
             {
-                step.Life.Dispose();
+                step.Lifetime.Dispose();
                 _steps.Remove(id);
             }
             else if (runs.GetValueOrDefault(id) is not { Error.Length: 0 })
-                await step.Life.CancelAsync();
+                await step.Lifetime.CancelAsync();
         foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_steps.ContainsKey(run.Id)))
         {
             if (run.Group.Length > 0
@@ -83,7 +83,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
             var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
             _steps[run.Id] = new Step(lifetime, WorkAsync(run, lifetime.Token));
         }
-        return runs.Values.Any(run => !run.IsOver);
+        return runs.Values.Any(run => !run.IsFinished);
     }
 
     private async Task WorkAsync(BackupRun run, CancellationToken ct)
@@ -114,5 +114,5 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
     [LoggerMessage(LogLevel.Error, "a step of the backup or restore of {Subject} failed")]
     private static partial void LogFailed(ILogger log, string subject, Exception e);
 
-    private sealed record Step(CancellationTokenSource Life, Task Work);
+    private sealed record Step(CancellationTokenSource Lifetime, Task Work);
 }

@@ -11,7 +11,7 @@ internal sealed class BackupStep(
 
     public IReadOnlyList<VolumeSnapshots> Listings => _plan.Listings;
 
-    /// <exception cref="BackupRunException">a retry will not help</exception>
+    /// <exception cref="StorageException">a retry will not help</exception>
     /// <exception cref="NodeStreamException">the node is unavailable</exception>
     /// <exception cref="IOException">the connection was lost</exception>
     public async Task<ResticResult> RunAsync(CancellationToken ct)
@@ -21,12 +21,12 @@ internal sealed class BackupStep(
         foreach (var call in _plan.Calls())
         {
             var result = await SendAsync(call, ct);
-            call.Result = result with { Error = BackupWorker.Clean(result.Error) };
+            call.Result = result with { Error = BackupWorker.Sanitize(result.Error) };
         }
         if (images is not null && run.Phase == BackupPhase.Pruning && _plan.Result.Error.Length == 0
             && _plan.Listings is [var listing])
             warning = await images.PruneAsync(listing.Result.Snapshots.Except(_plan.Result.Snapshots), ct);
-        return warning.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Clean(warning) };
+        return warning.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Sanitize(warning) };
     }
 
     private async Task<ResticResult> SendAsync(StepCall call, CancellationToken ct)
@@ -43,7 +43,7 @@ internal sealed class BackupStep(
             var dump = Command(call.UndoSettings ?? run.Settings);
             return dump.WithErrorOutput(await Send(dump.ExportAsync, null, ct));
         }
-        catch (BackupRunException e) when (call.UndoSettings is not null)
+        catch (StorageException e) when (call.UndoSettings is not null)
         {
             return new ResticResult { Error = e.Message };
         }
@@ -61,7 +61,7 @@ internal sealed class BackupStep(
     private async Task WriteClusterAsync(ResticExchange.Sink output, CancellationToken ct)
     {
         var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume)
-            ?? throw BackupRunException.Conflict("the policy was removed");
+            ?? throw StorageException.Conflict("the policy was removed");
         using var file = new MemoryStream();
         await Task.Run(
             () => StateBackup.WriteAsync(file, BackupImage.Of(state, context.Time.GetUtcNow()), policy.Passphrase,

@@ -42,9 +42,9 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         {
             await FinishAsync(await RetryWhileLockedAsync(run, ct), ct);
         }
-        catch (BackupRunException e)
+        catch (StorageException e)
         {
-            await FinishAsync(new ResticResult { Error = Clean(e.Message) }, ct);
+            await FinishAsync(new ResticResult { Error = Sanitize(e.Message) }, ct);
         }
         catch (Exception e) when (e is NodeStreamException or IOException)
         {
@@ -54,12 +54,12 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     }
 
     /// <summary>The text comes from a task or a server, and is printed on terminals.</summary>
-    public static string Clean(string text) =>
+    public static string Sanitize(string text) =>
         string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
 
     private string OnNode(BackupRun run, string message) =>
         context.Store.Current.Node(run.NodeId ?? context.Self) is { } node
-            ? Clean($"node {node.Description.Hostname}: {message}")
+            ? Sanitize($"node {node.Description.Hostname}: {message}")
             : "the node was removed";
 
     private async Task<ResticResult> RetryWhileLockedAsync(BackupRun run, CancellationToken ct)

@@ -4,7 +4,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>Runs a dump or restore command in a task. Its failures are <see cref="BackupRunException"/>s.</summary>
+/// <summary>Runs a dump or restore command in a task. Its failures are <see cref="StorageException"/>s.</summary>
 internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, ImmutableArray<string> command)
 {
     private const int MaxErrorLength = 400;
@@ -16,7 +16,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
     private long _exported;
 
     private string ErrorOutput => _errors.Trim() is { Length: > 0 } errors
-        ? BackupWorker.Clean($"the command's standard error ends with: {errors}")
+        ? BackupWorker.Sanitize($"the command's standard error ends with: {errors}")
         : "";
 
     /// <summary>Adds the error output of <see cref="ExportAsync"/>. Some programs report progress there.</summary>
@@ -30,7 +30,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
         await using var channel = new TaskChannel(stream, stream, ct);
         _exported = await ReadAsync(channel, output, ct);
         if (_exported == 0)
-            throw BackupRunException.Conflict("the command wrote nothing to its standard output");
+            throw StorageException.Conflict("the command wrote nothing to its standard output");
     }
 
     /// <param name="restore">writes the dump; after an error the command is killed, and sees no end of input</param>
@@ -55,7 +55,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
         catch (OperationCanceledException) when (channel.Ended.IsCancellationRequested && !ct.IsCancellationRequested)
         {
             await reading;
-            throw BackupRunException.Conflict("the command exited before it had read the whole dump");
+            throw StorageException.Conflict("the command exited before it had read the whole dump");
         }
         finally
         {
@@ -90,7 +90,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
                     _errors = _errors[Math.Max(0, _errors.Length - MaxErrorLength)..];
                     break;
                 case { Kind: TaskFrameKind.Exit } frame:
-                    return frame.Number == 0 ? bytes : throw BackupRunException.Conflict(
+                    return frame.Number == 0 ? bytes : throw StorageException.Conflict(
                         $"the command exited with code {frame.Number}: {_errors.Trim()}".TrimEnd(':', ' '));
             }
     }
@@ -105,7 +105,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
         {
             throw e.Failure == TaskFailure.Unavailable
                 ? new NodeStreamException($"the command was interrupted: {e.Message}")
-                : BackupRunException.Conflict($"the command failed: {e.Message}");
+                : StorageException.Conflict($"the command failed: {e.Message}");
         }
     }
 }

@@ -40,12 +40,12 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
     /// <returns>a warning; empty on success</returns>
     public async Task<string> PruneAsync(IEnumerable<ResticSnapshot> kept, CancellationToken ct)
     {
-        var own = kept.Where(_owners.IsOwn).ToList();
-        if (own.Exists(one => one.Tags.Length >= ResticSnapshot.MaxTags))
+        var owned = kept.Where(_owners.IsOwn).ToList();
+        if (owned.Exists(one => one.Tags.Length >= ResticSnapshot.MaxTags))
             return ""; // the listing omits some of its images
         var result = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
         var unneeded = result.Snapshots.Where(
-            image => _owners.IsOwn(image) && !own.Exists(one => image.Tags.All(one.Tags.Contains))).ToList();
+            image => _owners.IsOwn(image) && !owned.Exists(one => image.Tags.All(one.Tags.Contains))).ToList();
         if (unneeded.Count > 0)
             result = await RunAsync(new(streams, time), new()
             {
@@ -104,7 +104,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         {
             var exchange = new ResticExchange(streams, time)
             {
-                Input = (sink, cancel) => CopyWholeAsync(transfer, sink, cancel),
+                Input = (sink, cancel) => CopyVerifiedAsync(transfer, sink, cancel),
             };
             return new ImageReply { Error = (await RunAsync(exchange, request, token)).Error };
         }, ct);
@@ -112,7 +112,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
     }
 
     /// <summary>Parses the transfer while copying it, so a truncated one never becomes the image's snapshot.</summary>
-    private static async Task CopyWholeAsync(Stream transfer, ResticExchange.Sink sink, CancellationToken ct)
+    private static async Task CopyVerifiedAsync(Stream transfer, ResticExchange.Sink sink, CancellationToken ct)
     {
         var (pipe, buffer) = (new Pipe(), new byte[BufferBytes]);
         try
@@ -121,7 +121,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            throw BackupRunException.Conflict($"its transfer failed: {e.Message}");
+            throw StorageException.Conflict($"its transfer failed: {e.Message}");
         }
 
         async Task CopyAsync()
@@ -148,15 +148,15 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         try
         {
             var policy = new BackupCatalog(state).PolicyOf("", "")
-                ?? throw BackupRunException.Conflict("the cluster state has no backup policy");
+                ?? throw StorageException.Conflict("the cluster state has no backup policy");
             return await exchange.TryAsync(self, request with
             {
                 Access = RepositorySecrets.Resolve(state, policy.Namespace, policy.Settings.Repository),
                 Host = SnapshotNames.ImageHost, FileName = FileName,
-                StallLimit = request.Operation == ResticOperation.List ? StepPlan.ListStallLimit : StepPlan.StallLimit,
+                StallLimit = request.Operation == ResticOperation.List ? StepPlan.ListTimeout : StepPlan.StallTimeout,
             }, ct);
         }
-        catch (BackupRunException e)
+        catch (StorageException e)
         {
             return new ResticResult { Error = e.Message };
         }

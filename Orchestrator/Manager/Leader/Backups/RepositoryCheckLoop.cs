@@ -55,13 +55,13 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
             {
                 Operation = ResticOperation.Verify, Subset = RepositoryChecks.SubsetOf(repository),
                 Access = RepositorySecrets.Resolve(state, policy.Namespace, policy.Settings.Repository),
-                StallLimit = StepPlan.StallLimit,
+                StallLimit = StepPlan.StallTimeout,
             };
             var result = await new ResticExchange(context.Streams, context.Time)
                 .RunAsync(repository.Backups[0].NodeId ?? context.Self, request, ct);
-            return result.IsLocked ? null : BackupWorker.Clean(result.Error);
+            return result.IsLocked ? null : BackupWorker.Sanitize(result.Error);
         }
-        catch (Exception e) when (e is NodeStreamException or IOException or BackupRunException)
+        catch (Exception e) when (e is NodeStreamException or IOException or StorageException)
         {
             return null;
         }

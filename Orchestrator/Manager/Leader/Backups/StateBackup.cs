@@ -11,14 +11,14 @@ internal static class StateBackup
 {
     public const int MaxBytes = 1024 * 1024 * 1024;
 
-    /// <exception cref="BackupRunException">the state is too large; nothing was written</exception>
+    /// <exception cref="StorageException">the state is too large; nothing was written</exception>
     public static async Task WriteAsync(
         Stream target, BackupImage image, string passphrase, IdSource ids, CancellationToken ct)
     {
         var content = new ArrayBufferWriter<byte>();
         RecordSerializer.Serialize(content, image);
         if (content.WrittenCount > MaxBytes)
-            throw new BackupRunException(BackupFailure.TooLarge, "the cluster state is larger than "
+            throw new StorageException(StorageFailure.TooLarge, "the cluster state is larger than "
                 + $"{MaxBytes >> 20} MiB, the size limit for backups: copy a manager's data directory "
                 + "instead, while its daemon is stopped");
         using var key = BackupKey.Create(passphrase, ids.Fill);

@@ -29,19 +29,19 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         foreach (var (host, job) in _jobs.Where(job => job.Value.Task.IsCompleted).ToArray())
         {
             _jobs.Remove(host);
-            job.Life.Dispose();
+            job.Lifetime.Dispose();
         }
     }
 
     /// <summary>Cancels obsolete jobs, and starts the plan's jobs.</summary>
     /// <returns>when a recheck is due next</returns>
-    public async Task<DateTimeOffset?> FollowAsync(StateSnapshot state, CertificatePlan plan, CancellationToken ct)
+    public async Task<DateTimeOffset?> ReconcileAsync(StateSnapshot state, CertificatePlan plan, CancellationToken ct)
     {
         var (settings, rows) = (CertificateSources.SettingsOf(state), state.All(StoredKinds.Certificates));
         foreach (var (host, job) in _jobs)
             if (job.SettingsVersion != settings.Meta.Version
                 || rows.GetValueOrDefault(host)?.Source != CertificateSource.Acme)
-                await job.Life.CancelAsync();
+                await job.Lifetime.CancelAsync();
         if (ServedCertificates.AccountOf(state) is not { } account)
             return null;
         var (work, now) = (new AcmeWork(context, settings, account, _registration, logger), context.Now);
@@ -76,7 +76,7 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
     public async ValueTask DisposeAsync()
     {
         foreach (var job in _jobs.Values)
-            await job.Life.CancelAsync();
+            await job.Lifetime.CancelAsync();
         await Task.WhenAll(Running);
         Collect();
         _registration.Dispose();
@@ -120,5 +120,5 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
     [LoggerMessage(LogLevel.Error, "unexpected error with the certificate for {Host}, retrying in 10 minutes")]
     private static partial void LogUnexpected(ILogger logger, string host, Exception error);
 
-    private sealed record Job(Task Task, CancellationTokenSource Life, ulong SettingsVersion, string? DnsDomain);
+    private sealed record Job(Task Task, CancellationTokenSource Lifetime, ulong SettingsVersion, string? DnsDomain);
 }

@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>The certificate that the services require for one host. Pure.</summary>
-/// <param name="Own">set if the source is a secret</param>
-internal sealed record CertificateDemand(string Namespace, CertificateSource Source, OwnCertificate? Own)
+/// <param name="Custom">set if the source is a secret</param>
+internal sealed record CertificateDemand(string Namespace, CertificateSource Source, UserCertificate? Custom)
 {
     /// <summary>
     /// By host. If services share a host, a secret wins over ACME, and ACME over the internal CA. Among secrets, the
@@ -23,7 +23,7 @@ internal sealed record CertificateDemand(string Namespace, CertificateSource Sou
                 if (source == CertificateSource.None)
                     continue;
                 var demand = new CertificateDemand(service.Namespace, source,
-                    source == CertificateSource.Secret ? OwnCertificates.Find(state, service.Spec, host) : null);
+                    source == CertificateSource.Secret ? UserCertificates.Find(state, service.Spec, host) : null);
                 if (!demands.TryGetValue(host, out var other)
                     || (other.Namespace == demand.Namespace && demand.IsBetterThan(other)))
                     demands[host] = demand;
@@ -32,9 +32,9 @@ internal sealed record CertificateDemand(string Namespace, CertificateSource Sou
     }
 
     private bool IsBetterThan(CertificateDemand other) =>
-        Rank > other.Rank || Own?.Certificate?.NotAfter > other.Own?.Certificate?.NotAfter;
+        Rank > other.Rank || Custom?.Certificate?.NotAfter > other.Custom?.Certificate?.NotAfter;
 
-    private int Rank => Own?.Certificate is not null ? 3 : Source switch
+    private int Rank => Custom?.Certificate is not null ? 3 : Source switch
     {
         CertificateSource.Secret => 2,
         CertificateSource.Acme => 1,

@@ -54,7 +54,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
             _demands = CertificateDemand.Of(state);
         _state = state;
         var plan = new CertificatePlan(state, _demands, context.Now);
-        var recheckAt = await jobs.FollowAsync(state, plan, ct);
+        var recheckAt = await jobs.ReconcileAsync(state, plan, ct);
         Change[] changes = [.. KeysAndSignatures(state, plan).Take(BatchSize), .. plan.Changes];
         // A refusal means that a row has changed, which starts the next step.
         foreach (var batch in changes.Chunk(BatchSize))

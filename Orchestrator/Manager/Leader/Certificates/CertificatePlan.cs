@@ -41,7 +41,7 @@ internal sealed class CertificatePlan
         foreach (var (host, demand) in demands)
         {
             var old = rows.GetValueOrDefault(host);
-            var next = CertificateRows.Following(
+            var next = CertificateRows.Reconcile(
                 old ?? new DomainCertificate { Host = host, Meta = ObjectMeta.New(now) }, demand, _settings, now);
             if (old is null)
                 Changes.Add(Change.Create(next));
@@ -151,7 +151,7 @@ internal sealed class CertificatePlan
                 next = next with { Current = spare, Spare = null };
             DateTimeOffset? end = null;
             if (hasNamespace)
-                end = EndOf(next, hasRoom: kept < MaxUnused);
+                end = KeepUntil(next, isUnderLimit: kept < MaxUnused);
             else if (kept < MaxUnused && next.Current is { Source: CertificateSource.Acme } ordered)
                 end = ordered.NotAfter; // a recreated namespace would otherwise hit the CA's limit for duplicates
             if (!(end > _now))
@@ -166,7 +166,7 @@ internal sealed class CertificatePlan
         }
     }
 
-    private static DateTimeOffset? EndOf(DomainCertificate row, bool hasRoom)
+    private static DateTimeOffset? KeepUntil(DomainCertificate row, bool isUnderLimit)
     {
         var expiry = row.Current?.NotAfter;
         // A private CA may issue certificates that last until the year 9999.
@@ -175,8 +175,8 @@ internal sealed class CertificatePlan
         DateTimeOffset?[] ends =
         [
             row.Attempts.IsEmpty ? null : row.Attempts[^1] + CertificateRows.AttemptWindow,
-            hasRoom ? keptUntil : null,
-            hasRoom ? row.Failure?.RetryAt : null,
+            isUnderLimit ? keptUntil : null,
+            isUnderLimit ? row.Failure?.RetryAt : null,
         ];
         return ends.Max();
     }

@@ -24,7 +24,7 @@ internal static class CertificateRows
     private static readonly TimeSpan UrgentAfterExpiry = TimeSpan.FromDays(30);
 
     /// <summary>Reconciles the row with the services' demand, except for steps that need a new certificate.</summary>
-    public static DomainCertificate Following(
+    public static DomainCertificate Reconcile(
         DomainCertificate row, CertificateDemand demand, AcmeSettings settings, DateTimeOffset now)
     {
         if (row.Namespace != demand.Namespace)
@@ -47,8 +47,8 @@ internal static class CertificateRows
                     ? row.Failure
                     : null,
             };
-        if (demand.Own is { } own)
-            return own.Certificate is null ? Blocked(row, own.Problem!, now) : Issued(row, own.Certificate);
+        if (demand.Custom is { } custom)
+            return custom.Certificate is null ? Blocked(row, custom.Problem!, now) : Issued(row, custom.Certificate);
         return demand.Source == CertificateSource.Acme ? ReconcileAcme(row, settings, now) : row;
     }
 

@@ -49,7 +49,7 @@ internal sealed class ChallengeCheck(
         var results = await Task.WhenAll(allowed.Select(address => FetchAsync(host, thumbprint, address, ct)));
         if (results.Contains(true) && !results.Contains(false))
             return null;
-        var wrong = allowed.Where((_, at) => results[at] == false).DefaultIfEmpty(allowed[0]).ToArray();
+        var wrong = allowed.Where((_, i) => results[i] == false).DefaultIfEmpty(allowed[0]).ToArray();
         return results.Contains(true) && wrong.All(IsV6)
             ? $"the AAAA record of {host} ({wrong[0]}) does not lead to the gateway, and CAs try IPv6 first: correct "
                 + "or remove the record"

@@ -158,7 +158,7 @@ internal sealed partial class ImageLoop(
             var error = await new ImageBackups(streams, time, Self, state).RestoreAsync(target, import, ct);
             if (error.Length == 0)
                 return;
-            reason += $". The cluster backup does not provide it: {BackupWorker.Clean(error)}";
+            reason += $". The cluster backup does not provide it: {BackupWorker.Sanitize(error)}";
         }
         await CopyAsync(sources, target, import, reason, ct);
     }

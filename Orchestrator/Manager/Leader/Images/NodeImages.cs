@@ -45,7 +45,7 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
             source, new() { Operation = ImageOperation.Export, Image = image }, TransferTimeout,
             async (stream, token) =>
             {
-                var export = await WithinAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
+                var export = await WithTimeoutAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
                 if (export.Error.Length > 0)
                     return export;
                 await FrameStream.WriteFrameAsync(stream, new ImageReply(), token);
@@ -67,7 +67,7 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
             TransferTimeout,
             async (stream, token) =>
             {
-                var export = await WithinAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
+                var export = await WithTimeoutAsync(ExportTimeout, limit => ReadReplyAsync(stream, limit), token);
                 if (export.Error.Length > 0)
                     return export;
                 var probe = omitsLayers
@@ -87,14 +87,14 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
     private async Task<ImageReply> ForwardAsync(NodeStream source, NodeStream target, CancellationToken ct)
     {
         var buffer = new byte[RelayBufferBytes];
-        while (await WithinAsync(SourceStallTimeout, limit => source.ReadAsync(buffer, limit).AsTask(), ct)
+        while (await WithTimeoutAsync(SourceStallTimeout, limit => source.ReadAsync(buffer, limit).AsTask(), ct)
             is > 0 and var count)
             await target.WriteAsync(buffer.AsMemory(0, count), ct);
         return await ReadLastReplyAsync(target, ct);
     }
 
     /// <exception cref="IOException">the read timed out</exception>
-    private async Task<T> WithinAsync<T>(
+    private async Task<T> WithTimeoutAsync<T>(
         TimeSpan limit, Func<CancellationToken, Task<T>> read, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(limit, time);

@@ -16,7 +16,7 @@ internal sealed class RemoteDataPathProbe(INodeStreams streams, TimeProvider tim
     public async Task<IReadOnlySet<int>?> RunAsync(StateSnapshot state, ImmutableArray<int> nodes, CancellationToken ct)
     {
         var probers = state.Nodes.Values.Where(node => node.IsReady
-            && state.TasksOn(node.Id).Values.Any(task => !task.Addresses.IsEmpty && task.Status.Serves));
+            && state.TasksOn(node.Id).Values.Any(task => !task.Addresses.IsEmpty && task.Status.IsServing));
         var results = await Task.WhenAll(probers.Take(MaxProbers).Select(node => TryProbeAsync(node.Id, nodes, ct)));
         var reports = results.OfType<DataPathReport>().ToArray();
         return reports.Length == 0 ? null : reports.SelectMany(report => report.Responding).ToHashSet();

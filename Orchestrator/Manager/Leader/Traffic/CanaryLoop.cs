@@ -51,7 +51,7 @@ internal sealed class CanaryLoop(
     }
 
     private static bool IsAnalyzed(StateSnapshot state, Service service) =>
-        CanaryAnalysis.Applies(service) && !UpdateGate.Holds(state, service);
+        CanaryAnalysis.Applies(service) && !UpdateGate.IsBlocked(state, service);
 
     /// <summary>Identifies an update, so that the next one does not inherit its evidence.</summary>
     private sealed record UpdateKey(ServiceId Service, ulong Template, DateTimeOffset? StartedAt)

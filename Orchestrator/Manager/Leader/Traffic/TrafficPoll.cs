@@ -28,12 +28,12 @@ internal static class TrafficPoll
         StateSnapshot state, INodeStreams streams, TrafficStreamRequest request, Action<Node, NodeTraffic> add,
         TimeProvider time, CancellationToken ct)
     {
-        var gate = new Lock();
+        var addLock = new Lock();
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxStreams, CancellationToken = ct };
         return Parallel.ForEachAsync(NodesOf(state), options, async (node, token) =>
         {
             var traffic = node.IsDown ? new() { Error = "it is down" } : await ReadAsync(node.Id, token);
-            lock (gate)
+            lock (addLock)
                 add(node, traffic);
         });
 

@@ -31,7 +31,7 @@ internal sealed class TransferRelay : IAsyncDisposable
     /// <summary>Call only while the transfer is not busy.</summary>
     public void Send(TransferCommand command)
     {
-        Change(status => status.Beginning(command, _clock.GetUtcNow()));
+        Change(status => status.Starting(command, _clock.GetUtcNow()));
         _commands.Writer.TryWrite(command switch
         {
             TransferCommand.Start => VolumeFrameKind.Start,

@@ -54,7 +54,7 @@ internal sealed class VolumeMoveLoop(
         var moves = MoveRecords.AllIn(store.Current).ToList();
         if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
             return new(DowntimeInterval, OnEnd: [_signalled]);
-        if (moves.Exists(move => !move.IsOver) || HasWaitingDrain(store.Current))
+        if (moves.Exists(move => !move.IsFinished) || HasWaitingDrain(store.Current))
             return new(IdleInterval, OnEnd: [_signalled]);
         return new(moves.Count > 0 ? ExpiryInterval : null, Inputs.IsAffectedBy);
     }

@@ -59,16 +59,16 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
     private async Task RecordAsync(string id, string error, CancellationToken ct)
     {
         if (context.Store.Current.Hooks.GetValueOrDefault(id) is not { } hook
-            || (hook.Progress.Stuck?.Error ?? "") == error)
+            || (hook.Progress.Blocking?.Error ?? "") == error)
             return;
         var now = context.Time.GetUtcNow();
         var failure = error.Length == 0 ? null : new HookDelivery
         {
-            Event = "cluster.heartbeat", Tries = 1, FirstTry = now, LastTry = now, Error = error,
+            Event = "cluster.heartbeat", Attempts = 1, FirstAttempt = now, LastAttempt = now, Error = error,
         };
         try
         {
-            var changed = hook with { Progress = hook.Progress with { Stuck = failure } };
+            var changed = hook with { Progress = hook.Progress with { Blocking = failure } };
             await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(changed)), ct);
         }
         catch (ProposalException)
@@ -92,7 +92,7 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
         var cluster = state.Cluster!.Id;
         var heartbeat = new ClusterEvent
         {
-            Place = EventPlace.Behind(state.Index), At = now, Type = "cluster", Action = "heartbeat",
+            Cursor = EventCursor.After(state.Index), At = now, Type = "cluster", Action = "heartbeat",
             Subject = cluster.Value,
         };
         var id = string.Create(CultureInfo.InvariantCulture, $"heartbeat-{now.ToUnixTimeMilliseconds()}");

@@ -11,11 +11,11 @@ internal sealed class HookChannel(HookContext context) : IAsyncDisposable
     public static Func<ClusterEvent, bool> FilterOf(Hook hook)
     {
         var filter = new EventFilter(FilterSet.OfPairs(hook.Filters), tasks: true);
-        return evt => hook.Events.Any(pattern => EventPattern.Fits(pattern, evt))
-            && (hook.Filters.IsEmpty || filter.Fits(EventMapper.Write(evt)));
+        return evt => hook.Events.Any(pattern => EventPattern.Matches(pattern, evt))
+            && (hook.Filters.IsEmpty || filter.Matches(EventMapper.Write(evt)));
     }
 
-    public Task<HookAnswer> SendAsync(Hook hook, ClusterEvent evt, ClusterId cluster, CancellationToken ct) =>
+    public Task<HookResult> SendAsync(Hook hook, ClusterEvent evt, ClusterId cluster, CancellationToken ct) =>
         hook.Target switch
         {
             HookTarget.Http => context.Sender.SendAsync(hook, HookMessage.Of(evt, cluster), ct),

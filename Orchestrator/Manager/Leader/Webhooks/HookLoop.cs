@@ -50,7 +50,7 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
             if (!_workers.TryGetValue(hook.Key, out var worker))
                 _workers[hook.Key] = worker = new WebhookWorker(context);
             if (worker.HasWork(hook, state))
-                _batches[hook.Key] = worker.TakeTurnAsync(hook, state, ct);
+                _batches[hook.Key] = worker.RunBatchAsync(hook, state, ct);
         }
     }
 }

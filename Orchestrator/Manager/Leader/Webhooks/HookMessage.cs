@@ -15,7 +15,7 @@ internal sealed record HookMessage(string Id, byte[] Body)
     {
         var isGap = evt.Type == EventMapper.Daemon;
         var data = isGap ? EventMapper.Gap(evt.At) : EventMapper.Write(evt);
-        id ??= isGap ? $"until-{evt.Place}" : $"{evt.Place}";
+        id ??= isGap ? $"until-{evt.Cursor}" : $"{evt.Cursor}";
         return new HookMessage(id, JsonSerializer.SerializeToUtf8Bytes(new CloudEventDto
         {
             Id = id,

@@ -31,7 +31,7 @@ internal sealed record HookStep(HookProgress Progress, HookSend? Send, DateTimeO
 internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
 {
     /// <summary>Shorter than an event's retry backoff, because all other events are waiting.</summary>
-    private static readonly Backoff Pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
+    private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     /// <summary>
     /// The stuck event was rejected a moment ago. Only then may a probe overtake it: otherwise the first probe after
@@ -44,42 +44,42 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
 
     /// <summary>The header is not stored, so it is assumed for the statuses that usually carry it.</summary>
     public static HookProbing Resuming(HookProgress stored) =>
-        new() { IsThrottled = stored.Stuck?.Status is 429 or 503 };
+        new() { IsThrottled = stored.Blocking?.Status is 429 or 503 };
 
-    public HookProbing After(HookSend send, HookAnswer result, DateTimeOffset now) => send.Reason switch
+    public HookProbing After(HookSend send, HookResult result, DateTimeOffset now) => send.Reason switch
     {
-        HookReason.Next or HookReason.Probe when result.IsTaken => default,
+        HookReason.Next or HookReason.Probe when result.IsAccepted => default,
         // Without a probe to send, the stuck event itself is retried on the probes' schedule.
-        HookReason.Next when result.IsOutage => Failed(now) with { IsThrottled = result.Pause > TimeSpan.Zero },
-        HookReason.Next => this with { FollowsRejection = true, IsThrottled = result.Pause > TimeSpan.Zero },
+        HookReason.Next when result.IsOutage => Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
+        HookReason.Next => this with { FollowsRejection = true, IsThrottled = result.RetryAfter > TimeSpan.Zero },
         HookReason.Probe => Failed(now),
         HookReason.Aside or HookReason.Again => this with { FollowsRejection = false },
     };
 
     private HookProbing Failed(DateTimeOffset now) => this with
     {
-        Tries = Tries + 1, NextTry = now + Pauses.Delay(Tries + 1, chance: 0), FollowsRejection = false,
+        Tries = Tries + 1, NextTry = now + Delays.Delay(Tries + 1, random: 0), FollowsRejection = false,
     };
 }
 
 /// <param name="Status">the HTTP status; 0 if there was no response</param>
 /// <param name="Error">empty if the event was accepted</param>
-internal sealed record HookAnswer(int Status, string Error)
+internal sealed record HookResult(int Status, string Error)
 {
     private const int MaxLength = 200;
 
-    public bool IsTaken => Error.Length == 0;
+    public bool IsAccepted => Error.Length == 0;
 
     /// <summary>The minimum retry delay that the receiver requested.</summary>
-    public TimeSpan Pause { get; init; }
+    public TimeSpan RetryAfter { get; init; }
 
     /// <summary>The failure is known to concern the receiver and not the event, so no event may overtake it.</summary>
     public bool IsOutage { get; init; }
 
-    public static HookAnswer Outage(string error) => new(0, Shortened(error)) { IsOutage = true };
+    public static HookResult Outage(string error) => new(0, Truncate(error)) { IsOutage = true };
 
     /// <summary>Errors are stored, so text from a receiver must be bounded.</summary>
-    public static string Shortened(string error) => error.Length > MaxLength ? $"{error[..MaxLength]}…" : error;
+    public static string Truncate(string error) => error.Length > MaxLength ? $"{error[..MaxLength]}…" : error;
 }
 
 /// <summary>
@@ -111,9 +111,9 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>How long an event that was set aside is retried, while many are set aside.</summary>
     private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
 
-    private static readonly TimeSpan MaxPause = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromHours(1);
 
-    private static readonly Backoff Pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
+    private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
 
     /// <summary>Events by which the stored progress may lag. Far fewer than the event log retains.</summary>
     private const int MaxUnwritten = EventLog.Limit / 10;
@@ -123,29 +123,29 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>Picks, in this order: a redelivery, the next event or a probe, and an event set aside.</summary>
     public HookStep Next(HookProgress progress, HookProbing probing, DateTimeOffset now)
     {
-        foreach (var cursor in progress.Again)
+        foreach (var cursor in progress.Redeliveries)
             if (log.Find(cursor) is { } requested)
                 return Send(progress, HookReason.Again, requested);
             else
-                progress = progress with { Again = progress.Again.Remove(cursor) };
-        var isStuck = progress.Stuck?.NextTry > now;
+                progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
+        var isStuck = progress.Blocking?.NextAttempt > now;
         if (!isStuck)
         {
-            if (log.Forgotten.IsBehind(progress.Done))
+            if (log.LastDropped.IsAfter(progress.Cursor))
                 return Send(progress, HookReason.Next, Gap());
-            foreach (var item in log.Behind(progress.Done))
-                if (IsBlocked(progress.Aside, item) || !matches(item))
-                    progress = progress with { Done = item.Place };
+            foreach (var item in log.After(progress.Cursor))
+                if (IsBlocked(progress.Deferred, item) || !matches(item))
+                    progress = progress with { Cursor = item.Cursor };
                 else
                     return Send(progress, HookReason.Next, item);
-            progress = progress with { Stuck = null };
+            progress = progress with { Blocking = null };
         }
         else if (probing.NextTry <= now && ProbeOf(progress, probing.Tries) is { } other)
         {
             if (probing.FollowsRejection)
                 return Send(progress, HookReason.Probe, other);
             if (!probing.IsThrottled)
-                return Send(progress, HookReason.Next, log.Find(progress.Stuck!.Place)!);
+                return Send(progress, HookReason.Next, log.Find(progress.Blocking!.Cursor)!);
         }
         return NextAside(progress, isStuck && probing.NextTry > now ? probing.NextTry : null, now);
     }
@@ -153,58 +153,58 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>Events that were set aside come last, because each may take a full response timeout.</summary>
     private HookStep NextAside(HookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
     {
-        while (progress.Aside.FirstOrDefault(item => item.NextTry <= now) is { } due)
-            if (log.Find(due.Place) is { } waiting)
+        while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
+            if (log.Find(due.Cursor) is { } waiting)
                 return Send(progress, HookReason.Aside, waiting);
             else
-                progress = AddToHistory(Released(progress, due, now), due with
+                progress = AddToHistory(AdvanceAside(progress, due, now), due with
                 {
-                    Outcome = HookOutcome.GivenUp, NextTry = null,
+                    Outcome = HookOutcome.GivenUp, NextAttempt = null,
                     Error = $"the event is no longer retained; {due.Error}",
                 });
         return new HookStep(progress, null, WakeAt(progress, probesAt));
     }
 
-    /// <param name="chance">a random number in [0, 1)</param>
+    /// <param name="random">a random number in [0, 1)</param>
     public HookProgress After(
-        HookProgress progress, HookSend send, HookAnswer result, DateTimeOffset now, double chance)
+        HookProgress progress, HookSend send, HookResult result, DateTimeOffset now, double random)
     {
-        var cursor = send.Event.Place;
-        var stuck = IsSame(progress.Stuck, send.Event) ? progress.Stuck : null;
-        var before = send.Reason == HookReason.Aside ? progress.Aside.First(item => item.Place == cursor) : stuck;
-        var isCrowded = send.Reason == HookReason.Aside && progress.Aside.Length >= ManyAside;
-        var tried = RecordAttempt(before, send, result, now, isCrowded ? ShortRetryPeriod : RetryPeriod, chance);
-        var isOver = tried.Outcome != HookOutcome.Waiting;
+        var cursor = send.Event.Cursor;
+        var stuck = IsSame(progress.Blocking, send.Event) ? progress.Blocking : null;
+        var before = send.Reason == HookReason.Aside ? progress.Deferred.First(item => item.Cursor == cursor) : stuck;
+        var isCrowded = send.Reason == HookReason.Aside && progress.Deferred.Length >= ManyAside;
+        var attempt = RecordAttempt(before, send, result, now, isCrowded ? ShortRetryPeriod : RetryPeriod, random);
+        var isFinal = attempt.Outcome != HookOutcome.Waiting;
         return send.Reason switch
         {
-            HookReason.Again => AddToHistory(progress with { Again = progress.Again.Remove(cursor) }, tried),
-            HookReason.Aside => isOver
-                ? AddToHistory(Released(progress, before!, now), tried)
-                : progress with { Aside = progress.Aside.Replace(before!, tried) },
-            HookReason.Probe when !result.IsTaken => progress,
-            HookReason.Probe => AddToHistory(SetAside(progress, cursor, now), tried),
-            HookReason.Next => isOver
-                ? AddToHistory(progress with { Done = cursor, Stuck = null }, tried)
-                : progress with { Stuck = tried },
+            HookReason.Again => AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
+            HookReason.Aside => isFinal
+                ? AddToHistory(AdvanceAside(progress, before!, now), attempt)
+                : progress with { Deferred = progress.Deferred.Replace(before!, attempt) },
+            HookReason.Probe when !result.IsAccepted => progress,
+            HookReason.Probe => AddToHistory(SetAside(progress, cursor, now), attempt),
+            HookReason.Next => isFinal
+                ? AddToHistory(progress with { Cursor = cursor, Blocking = null }, attempt)
+                : progress with { Blocking = attempt },
         };
     }
 
     /// <summary>
     /// Progress past skipped events is written lazily, but before the log drops events that the next leader needs.
     /// </summary>
-    public bool LagsTooFar(HookProgress written) => log.FirstBehind(written.Done) is { } first
-        && (log.CountBehind(written.Done) > MaxUnwritten || log.NewestAt - first.At > MaxUnwrittenAge);
+    public bool LagsTooFar(HookProgress written) => log.FirstAfter(written.Cursor) is { } first
+        && (log.CountAfter(written.Cursor) > MaxUnwritten || log.NewestAt - first.At > MaxUnwrittenAge);
 
     private static HookStep Send(HookProgress progress, HookReason reason, ClusterEvent item) =>
         new(progress, new HookSend(reason, item), null);
 
     private static DateTimeOffset? WakeAt(HookProgress progress, DateTimeOffset? probe) =>
-        progress.Aside.Select(item => item.NextTry).Append(progress.Stuck?.NextTry).Append(probe).Min();
+        progress.Deferred.Select(item => item.NextAttempt).Append(progress.Blocking?.NextAttempt).Append(probe).Min();
 
     /// <summary>A placeholder for the events that are no longer retained.</summary>
     private ClusterEvent Gap() => new()
     {
-        Place = log.Forgotten, At = log.ForgottenAt, Type = EventMapper.Daemon, Action = "history",
+        Cursor = log.LastDropped, At = log.LastDroppedAt, Type = EventMapper.Daemon, Action = "history",
         Subject = "swarmnet",
     };
 
@@ -212,7 +212,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
 
     /// <summary>A gap is matched by name, because its cursor advances while it waits.</summary>
     private static bool IsSame(HookDelivery? before, ClusterEvent item) => before is not null
-        && (IsGap(item) ? before.Event == NameOf(item) : before.Place == item.Place);
+        && (IsGap(item) ? before.Event == NameOf(item) : before.Cursor == item.Cursor);
 
     private static bool IsBlocked(ImmutableArray<HookDelivery> aside, ClusterEvent item) =>
         aside.Any(first => first.Subject == item.Subject);
@@ -223,13 +223,13 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// </summary>
     private ClusterEvent? ProbeOf(HookProgress progress, int tries)
     {
-        var needed = progress.Aside.IsEmpty ? TriesBeforeProbe : 1;
-        if (progress.Stuck is not { } stuck || stuck.Tries < needed || progress.Aside.Length >= MaxAside
-            || log.Find(stuck.Place) is null)
+        var needed = progress.Deferred.IsEmpty ? TriesBeforeProbe : 1;
+        if (progress.Blocking is not { } stuck || stuck.Attempts < needed || progress.Deferred.Length >= MaxAside
+            || log.Find(stuck.Cursor) is null)
             return null;
-        var known = progress.Aside.Select(item => item.Subject).Append(stuck.Subject).ToHashSet(StringComparer.Ordinal);
+        var known = progress.Deferred.Select(item => item.Subject).Append(stuck.Subject).ToHashSet(StringComparer.Ordinal);
         var others = new List<ClusterEvent>();
-        foreach (var item in log.Behind(stuck.Place))
+        foreach (var item in log.After(stuck.Cursor))
             if (!known.Contains(item.Subject) && matches(item))
             {
                 known.Add(item.Subject);
@@ -247,71 +247,71 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// After a successful probe, sets aside the stuck event and the events that the probe skipped. If the limit is
     /// reached, the cursor stops there, and the probe's event is later sent again in order.
     /// </summary>
-    private HookProgress SetAside(HookProgress progress, EventPlace taken, DateTimeOffset now)
+    private HookProgress SetAside(HookProgress progress, EventCursor accepted, DateTimeOffset now)
     {
-        var (aside, done) = (progress.Aside.Add(progress.Stuck!), progress.Stuck!.Place);
-        foreach (var item in log.Behind(done).TakeWhile(item => !item.Place.IsBehind(taken)))
+        var (aside, done) = (progress.Deferred.Add(progress.Blocking!), progress.Blocking!.Cursor);
+        foreach (var item in log.After(done).TakeWhile(item => !item.Cursor.IsAfter(accepted)))
         {
-            if (item.Place != taken && matches(item) && !IsBlocked(aside, item))
+            if (item.Cursor != accepted && matches(item) && !IsBlocked(aside, item))
             {
                 if (aside.Length == MaxAside)
                     break;
                 aside = aside.Add(Due(item, now));
             }
-            done = item.Place;
+            done = item.Cursor;
         }
-        return progress with { Done = done, Stuck = null, Aside = aside };
+        return progress with { Cursor = done, Blocking = null, Deferred = aside };
     }
 
     /// <summary>Advances an object that was set aside to its next event, or removes it if none is left.</summary>
-    private HookProgress Released(HookProgress progress, HookDelivery first, DateTimeOffset now)
+    private HookProgress AdvanceAside(HookProgress progress, HookDelivery first, DateTimeOffset now)
     {
-        var next = log.Behind(first.Place).TakeWhile(item => !item.Place.IsBehind(progress.Done))
+        var next = log.After(first.Cursor).TakeWhile(item => !item.Cursor.IsAfter(progress.Cursor))
             .FirstOrDefault(item => item.Subject == first.Subject && matches(item));
         return progress with
         {
-            Aside = next is null
-                ? progress.Aside.Remove(first)
-                : progress.Aside.Replace(first, Due(next, now)),
+            Deferred = next is null
+                ? progress.Deferred.Remove(first)
+                : progress.Deferred.Replace(first, Due(next, now)),
         };
     }
 
     private static HookProgress AddToHistory(HookProgress progress, HookDelivery delivery)
     {
-        var past = progress.Past.Add(delivery);
+        var past = progress.History.Add(delivery);
         if (past.Count(item => item.Outcome == delivery.Outcome) > MaxHistory)
             past = past.Remove(past.First(item => item.Outcome == delivery.Outcome));
-        return progress with { Past = past };
+        return progress with { History = past };
     }
 
     private static HookDelivery RecordAttempt(
-        HookDelivery? before, HookSend send, HookAnswer result, DateTimeOffset now, TimeSpan period, double chance)
+        HookDelivery? before, HookSend send, HookResult result, DateTimeOffset now, TimeSpan period, double random)
     {
-        var tries = (before?.Tries ?? 0) + 1;
-        var first = before is { Tries: > 0 } ? before.FirstTry : now;
+        var tries = (before?.Attempts ?? 0) + 1;
+        var first = before is { Attempts: > 0 } ? before.FirstAttempt : now;
         var isLast = send.Reason == HookReason.Again || (!IsGap(send.Event) && now - first >= period);
         var onFailure = isLast ? HookOutcome.GivenUp : HookOutcome.Waiting;
-        var outcome = result.IsTaken ? HookOutcome.Delivered : onFailure;
-        var pause = Pauses.Delay(tries, chance);
-        var requested = result.Pause < MaxPause ? result.Pause : MaxPause;
+        var outcome = result.IsAccepted ? HookOutcome.Delivered : onFailure;
+        var pause = Delays.Delay(tries, random);
+        var requested = result.RetryAfter < MaxRetryAfter ? result.RetryAfter : MaxRetryAfter;
         return Of(send.Event) with
         {
             Outcome = outcome,
-            Tries = tries,
-            FirstTry = first,
-            LastTry = now,
-            NextTry = outcome == HookOutcome.Waiting ? now + (requested > pause ? requested : pause) : null,
+            Attempts = tries,
+            FirstAttempt = first,
+            LastAttempt = now,
+            NextAttempt = outcome == HookOutcome.Waiting ? now + (requested > pause ? requested : pause) : null,
             Status = result.Status,
             Error = result.Error,
         };
     }
 
     private static HookDelivery Due(ClusterEvent item, DateTimeOffset now) =>
-        Of(item) with { FirstTry = now, LastTry = now, NextTry = now };
+        Of(item) with { FirstAttempt = now, LastAttempt = now, NextAttempt = now };
 
     private static HookDelivery Of(ClusterEvent item) => new()
     {
-        Place = item.Place, Event = NameOf(item), Subject = item.Subject,
+        Cursor = item.Cursor, Event = NameOf(item), Subject = item.Subject,
         Name = item.Attributes.GetValueOrDefault("name", ""),
     };
 

@@ -20,11 +20,11 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
     private const int MaxResponseBytes = 16 * 1024;
 
     /// <summary>The timeout of one attempt, from the DNS lookup to the response headers.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     // Separate pools: a restricted webhook must not reuse a connection to a local address.
-    private readonly HttpMessageInvoker _external = Open(name => ResolveAsync(name, managers));
-    private readonly HttpMessageInvoker _unrestricted = Open(name => Dns.GetHostAddressesAsync(name));
+    private readonly HttpMessageInvoker _external = CreateClient(name => ResolveAsync(name, managers));
+    private readonly HttpMessageInvoker _unrestricted = CreateClient(name => Dns.GetHostAddressesAsync(name));
 
     public static HookSender ForGroup(RaftNode node, TimeProvider time) => new(
         () => node.Status.Membership.Members
@@ -32,17 +32,17 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
             .OfType<IPAddress>(),
         time);
 
-    public async Task<HookAnswer> SendAsync(Hook hook, HookMessage message, CancellationToken ct)
+    public async Task<HookResult> SendAsync(Hook hook, HookMessage message, CancellationToken ct)
     {
         var isSlack = hook.Target == HookTarget.Slack;
-        using var limit = new CancellationTokenSource(Patience, time);
+        using var limit = new CancellationTokenSource(Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
             using var response = await PostAsync(hook, message, either.Token);
             var status = (int)response.StatusCode;
             var code = isSlack && status >= 400 ? await SlackMessage.ErrorCodeAsync(response, either.Token) : "";
-            return new HookAnswer(status, status switch
+            return new HookResult(status, status switch
             {
                 >= 200 and < 300 => "",
                 >= 300 and < 400 => "the receiver responded with a redirect, and redirects are not followed",
@@ -51,18 +51,18 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
             })
             {
                 IsOutage = isSlack && status is not (400 or 413),
-                Pause = response.Headers.RetryAfter is { } retryAfter
+                RetryAfter = response.Headers.RetryAfter is { } retryAfter
                     ? retryAfter.Delta ?? retryAfter.Date - time.GetUtcNow() ?? TimeSpan.Zero
                     : TimeSpan.Zero,
             };
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return new HookAnswer(0, $"no response within {Patience.Seconds} s") { IsOutage = isSlack };
+            return new HookResult(0, $"no response within {Timeout.Seconds} s") { IsOutage = isSlack };
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            return new HookAnswer(0, HookAnswer.Shortened(e.GetBaseException().Message)) { IsOutage = isSlack };
+            return new HookResult(0, HookResult.Truncate(e.GetBaseException().Message)) { IsOutage = isSlack };
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
         return request;
     }
 
-    private static HttpMessageInvoker Open(Func<string, Task<IPAddress[]>> find) => new(new SocketsHttpHandler
+    private static HttpMessageInvoker CreateClient(Func<string, Task<IPAddress[]>> find) => new(new SocketsHttpHandler
     {
         UseProxy = false,
         UseCookies = false,
@@ -149,10 +149,10 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
     private static async Task<IPAddress[]> ResolveAsync(string name, Func<IEnumerable<IPAddress>> managers)
     {
         var found = await Dns.GetHostAddressesAsync(name);
-        IPAddress[] own = [.. managers(), .. HostAddresses()];
-        var external = found.Where(address => LocalAddresses.KindOf(address, own) is null).ToArray();
+        IPAddress[] local = [.. managers(), .. HostAddresses()];
+        var external = found.Where(address => LocalAddresses.KindOf(address, local) is null).ToArray();
         return external.Length > 0 || found is not [var first, ..] ? external : throw new IOException(
-            $"{first} is {LocalAddresses.KindOf(first, own)}: only a webhook created with --allow-local may "
+            $"{first} is {LocalAddresses.KindOf(first, local)}: only a webhook created with --allow-local may "
             + "connect to it");
     }
 

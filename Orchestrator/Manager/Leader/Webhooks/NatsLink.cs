@@ -27,7 +27,7 @@ internal sealed class NatsLink : IAsyncDisposable
             Name = "swarmnet",
             SocketConnectionFactory = _socket,
             ConnectTimeout = ConnectLimit,
-            RequestTimeout = 2 * HookSender.Patience, // the caller's limit comes first
+            RequestTimeout = 2 * HookSender.Timeout, // the caller's limit comes first
             MaxReconnectRetry = 1,
             AuthOpts = new NatsAuthOpts
             {

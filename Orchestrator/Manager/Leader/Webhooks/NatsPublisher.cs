@@ -13,14 +13,14 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
     /// <summary>JetStream's error codes for a message and for headers above the stream's limit.</summary>
     private const int MessageTooLarge = 10054, HeadersTooLarge = 10097;
 
-    private static readonly HookAnswer NotAnAcknowledgement =
-        HookAnswer.Outage("a subscriber responded instead of a JetStream stream: use a subject of a stream");
+    private static readonly HookResult NotAnAcknowledgement =
+        HookResult.Outage("a subscriber responded instead of a JetStream stream: use a subject of a stream");
 
     private readonly ImmutableArray<Uri> _servers = NatsAddress.Servers(hook.Url);
     private NatsLink? _link;
     private int _current;
 
-    public async Task<HookAnswer> PublishAsync(ClusterEvent evt, ClusterId cluster, CancellationToken ct)
+    public async Task<HookResult> PublishAsync(ClusterEvent evt, ClusterId cluster, CancellationToken ct)
     {
         var message = HookMessage.Of(evt, cluster);
         var subject = $"{hook.Nats!.Subject}.{evt.Type}.{evt.Action}";
@@ -29,7 +29,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
         if (_link is { IsOpen: false })
             await DisposeAsync();
         if (_link is null && await ConnectAsync(ct) is { } failure)
-            return HookAnswer.Outage(failure);
+            return HookResult.Outage(failure);
         var result = await RequestAsync(subject, id, message.Body, ct);
         if (result.IsOutage)
         {
@@ -48,7 +48,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
         _link = null;
     }
 
-    internal static HookAnswer ReadAcknowledgement(byte[]? reply)
+    internal static HookResult ReadAcknowledgement(byte[]? reply)
     {
         try
         {
@@ -56,13 +56,13 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
             var root = document.RootElement;
             if (!root.TryGetProperty("error", out var error))
                 return root.TryGetProperty("stream", out _) && root.TryGetProperty("seq", out _)
-                    ? new HookAnswer(0, "")
+                    ? new HookResult(0, "")
                     : NotAnAcknowledgement;
             var description = error.GetProperty("description").GetString();
             return error.TryGetProperty("err_code", out var code)
                 && code.GetInt32() is MessageTooLarge or HeadersTooLarge
-                ? new HookAnswer(0, "the event is too large for the stream: raise the stream's max_msg_size")
-                : HookAnswer.Outage($"the stream did not store the event: {description}");
+                ? new HookResult(0, "the event is too large for the stream: raise the stream's max_msg_size")
+                : HookResult.Outage($"the stream did not store the event: {description}");
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException
             or FormatException)
@@ -105,10 +105,10 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
         return $"cannot connect to {string.Join("; ", errors)}";
     }
 
-    private async Task<HookAnswer> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
+    private async Task<HookResult> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
     {
         var link = _link!;
-        using var limit = new CancellationTokenSource(HookSender.Patience, time);
+        using var limit = new CancellationTokenSource(HookSender.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
@@ -116,18 +116,18 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
         }
         catch (NatsNoRespondersException)
         {
-            return HookAnswer.Outage($"no JetStream stream matches the subject {subject}, or the stream is "
+            return HookResult.Outage($"no JetStream stream matches the subject {subject}, or the stream is "
                 + $"unavailable: create a stream with the subject {hook.Nats!.Subject}.>");
         }
         catch (NatsPayloadTooLargeException)
         {
-            return new HookAnswer(
+            return new HookResult(
                 0, $"the event ({body.Length} bytes) is too large for the server: raise the server's max_payload");
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            return HookAnswer.Outage(link.Failure ?? (limit.IsCancellationRequested
-                ? $"no acknowledgement within {HookSender.Patience.Seconds} s: check that a JetStream stream without "
+            return HookResult.Outage(link.Failure ?? (limit.IsCancellationRequested
+                ? $"no acknowledgement within {HookSender.Timeout.Seconds} s: check that a JetStream stream without "
                     + $"no_ack matches the subject {subject}"
                 : e.GetBaseException().Message));
         }

@@ -33,7 +33,7 @@ internal static class SlackMessage
             json.WriteBoolean("unfurl_media", false);
             json.WriteEndObject();
         }
-        return new HookMessage($"{entry.Place}", body.WrittenSpan.ToArray());
+        return new HookMessage($"{entry.Cursor}", body.WrittenSpan.ToArray());
     }
 
     /// <summary>Slack names the cause in the body, such as <c>channel_is_archived</c>.</summary>

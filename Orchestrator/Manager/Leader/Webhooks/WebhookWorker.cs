@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Leader.Webhooks;
 
 internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSender Sender, TimeProvider Time)
 {
-    public Chance Chance { get; init; } = new();
+    public Randomness Chance { get; init; } = new();
 
     public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 }
@@ -20,7 +20,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
 
     private static readonly TimeSpan MaxBatchTime = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WriteRetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly HookChannel _channel = new(context);
     private Hook? _hook;
@@ -35,7 +35,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
         || !ReferenceEquals(_seen, state.Events) || Due <= context.Time.GetUtcNow();
 
     /// <exception cref="ProposalException">the Raft log is shutting down</exception>
-    public async Task TakeTurnAsync(Hook stored, StateSnapshot state, CancellationToken ct)
+    public async Task RunBatchAsync(Hook stored, StateSnapshot state, CancellationToken ct)
     {
         // Keep the unwritten progress, unless the webhook was modified in the meantime.
         if (_hook?.Meta.Version != stored.Meta.Version)
@@ -66,10 +66,10 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
 
     private async Task SendAsync(HookPlan plan, HookSend send, ClusterId cluster, CancellationToken ct)
     {
-        var answer = await _channel.SendAsync(_hook!, send.Event, cluster, ct);
+        var result = await _channel.SendAsync(_hook!, send.Event, cluster, ct);
         var now = context.Time.GetUtcNow();
-        _probing = _probing.After(send, answer, now);
-        var progress = plan.After(_hook!.Progress, send, answer, now, context.Chance.Next());
+        _probing = _probing.After(send, result, now);
+        var progress = plan.After(_hook!.Progress, send, result, now, context.Chance.Next());
         _isUnwritten |= !ReferenceEquals(progress, _hook.Progress); // a failed probe changes nothing
         _hook = _hook with { Progress = progress };
     }
@@ -85,7 +85,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
         }
         catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
         {
-            Due = context.Time.GetUtcNow() + RetryDelay;
+            Due = context.Time.GetUtcNow() + WriteRetryDelay;
         }
     }
 }

@@ -22,7 +22,7 @@ public sealed class LogBroker
         _sessions = sessions;
     }
 
-    internal int OpenParts => _pending.Count;
+    internal int PendingCount => _pending.Count;
 
     /// <summary>
     /// Returns the tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Ending the
@@ -41,7 +41,7 @@ public sealed class LogBroker
         if (!_pending.TryGetValue(requestId, out var pending) || pending.Log.Node != node
             || !pending.Opened.TrySetResult())
             return false;
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, pending.Life);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, pending.Lifetime);
         var isComplete = false;
         try
         {
@@ -90,7 +90,7 @@ public sealed class LogBroker
         return await pending.Done.Task.WaitAsync(stop) ? "" : NodeLog.Truncated;
     }
 
-    private sealed record PendingLog(NodeLog Log, CancellationToken Life)
+    private sealed record PendingLog(NodeLog Log, CancellationToken Lifetime)
     {
         public TaskCompletionSource Opened { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -22,17 +22,17 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
     {
         if (tasks.Count == 0)
             yield break;
-        var missing = "no logs: the cluster has no leader; try again in a moment";
+        var gapReason = "no logs: the cluster has no leader; try again in a moment";
         if (leaderAddress() is { Length: > 0 } leader)
         {
             using var call = new LogRelayCall(leader, _connector, time);
             await call.OpenAsync(tasks, options, ct);
             while (await call.NextAsync(ct) is { } line)
                 yield return line;
-            missing = call.Missing;
+            gapReason = call.GapReason;
         }
-        if (missing.Length > 0)
-            yield return LogMerge.Notice(tasks.First().First(), missing, time.GetUtcNow());
+        if (gapReason.Length > 0)
+            yield return LogMerge.Notice(tasks.First().First(), gapReason, time.GetUtcNow());
     }
 }
 
@@ -48,9 +48,9 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
     private Stream? _lines;
 
     /// <summary>Why the log is incomplete; empty if it is complete or has not ended yet.</summary>
-    public string Missing { get; private set; } = "";
+    public string GapReason { get; private set; } = "";
 
-    /// <summary>Requests the logs. A failure is reported in <see cref="Missing"/>.</summary>
+    /// <summary>Requests the logs. A failure is reported in <see cref="GapReason"/>.</summary>
     public async Task OpenAsync(ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct)
     {
         var request = new TaskLogsRequest
@@ -66,15 +66,15 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            Missing = $"no logs: the manager at {leader} did not respond within {ResponseTimeout.TotalSeconds:0} s";
+            GapReason = $"no logs: the manager at {leader} did not respond within {ResponseTimeout.TotalSeconds:0} s";
         }
         catch (Exception e) when (!ct.IsCancellationRequested && e is HttpRequestException or IOException)
         {
-            Missing = $"no logs: {PeerException.In(e)?.Message ?? e.Message}";
+            GapReason = $"no logs: {PeerException.FindIn(e)?.Message ?? e.Message}";
         }
     }
 
-    /// <returns>null at the end, and after a failure, which sets <see cref="Missing"/></returns>
+    /// <returns>null at the end, and after a failure, which sets <see cref="GapReason"/></returns>
     public async Task<LogLine?> NextAsync(CancellationToken ct)
     {
         if (_lines is null)
@@ -83,13 +83,13 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         {
             var message = await FrameStream.ReadFrameAsync<LogMessage>(_lines, FrameLimits.Log, ct);
             if (message is null)
-                Missing = $"the log stream from the manager at {leader} was interrupted";
+                GapReason = $"the log stream from the manager at {leader} was interrupted";
             return message as LogLine;
         }
         catch (Exception e) when (!ct.IsCancellationRequested
             && e is HttpRequestException or IOException or InvalidDataException)
         {
-            Missing = $"the log stream from the manager at {leader} was interrupted: {e.Message}";
+            GapReason = $"the log stream from the manager at {leader} was interrupted: {e.Message}";
             return null;
         }
     }

@@ -78,7 +78,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
 
     private static bool IsStarting(StateSnapshot state, ServiceId id) => state.Service(id) is { } service
         && (service.Spec.Mode.IsPerNode || state.ReplicasOf(service) > 0)
-        && !state.TasksOf(id).Values.Any(task => task.Status is { Serves: true, Detected.Listening.IsEmpty: false });
+        && !state.TasksOf(id).Values.Any(task => task.Status is { IsServing: true, Detected.Listening.IsEmpty: false });
 
     /// <summary>A route that the nodes still have for a service that no longer owns it.</summary>
     /// <param name="IsOnlyReleased">the route has no new owner, and its service still exists and has no new route; this

@@ -123,6 +123,6 @@ internal sealed record GatewayRoutes
 
     private static string HostKey(string host) => $"host {host} ";
 
-    private static string SecretKey(string space, string name) =>
-        $"secret {Namespaces.Qualify(space, name).ToLowerInvariant()} ";
+    private static string SecretKey(string ns, string name) =>
+        $"secret {Namespaces.Qualify(ns, name).ToLowerInvariant()} ";
 }

@@ -71,23 +71,23 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
     }
 
     /// <summary>Releases the addresses of containers on nodes that were removed or have long been down.</summary>
-    public async Task ForgetLostAsync(CancellationToken ct)
+    public async Task ReleaseLostAsync(CancellationToken ct)
     {
-        var lost = Lost(context.Store.Current, context.Now);
+        var lost = DeletionsOfLost(context.Store.Current, context.Now);
         if (lost.IsEmpty)
             return;
         try
         {
             await context.Proposer.ProposeAsync(new Transaction { Changes = lost }, ct);
-            LogForgotten(logger, lost.Length);
+            LogReleased(logger, lost.Length);
         }
         catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
         {
-            LogNotForgotten(logger, e.Message); // retried by the next liveness check
+            LogReleaseFailed(logger, e.Message); // retried by the next liveness check
         }
     }
 
-    internal static ImmutableArray<Change> Lost(StateSnapshot state, DateTimeOffset now) =>
+    internal static ImmutableArray<Change> DeletionsOfLost(StateSnapshot state, DateTimeOffset now) =>
     [
         .. state.Containers.Values
             .Where(container => state.Node(container.NodeId) is not { Status: var status }
@@ -120,8 +120,8 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
         Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's networks keep changing: try again");
 
     [LoggerMessage(LogLevel.Information, "Detached {Count} containers of lost nodes from their networks")]
-    private static partial void LogForgotten(ILogger logger, int count);
+    private static partial void LogReleased(ILogger logger, int count);
 
     [LoggerMessage(LogLevel.Warning, "Cannot release the addresses of containers on lost nodes yet: {Why}")]
-    private static partial void LogNotForgotten(ILogger logger, string why);
+    private static partial void LogReleaseFailed(ILogger logger, string why);
 }

@@ -3,10 +3,10 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>The routes as sent to a node's agent.</summary>
-/// <param name="Carried">the networks that were sent to the agent</param>
-internal sealed record RouteView(Routes Routes, ImmutableArray<NetworkId> Carried)
+/// <param name="Networks">the networks that were sent to the agent</param>
+internal sealed record RouteView(Routes Routes, ImmutableArray<NetworkId> Networks)
 {
-    public static RouteView Nothing { get; } = new(Routes.None, []);
+    public static RouteView Empty { get; } = new(Routes.None, []);
 }
 
 /// <summary>Compares the routes last sent to an agent with the current ones. Pure.</summary>
@@ -18,8 +18,8 @@ internal static class NetworkDiff
         var (services, tasks) = (new Rows<RoutedService>(), new Rows<RoutedTask>());
         foreach (var service in ChangedServices(sent, now))
         {
-            var before = service.Before?.IsVisibleTo(sent.Carried) == true ? service.Before : ServiceRoutes.None;
-            var after = service.After?.IsVisibleTo(now.Carried) == true ? service.After : ServiceRoutes.None;
+            var before = service.Before?.IsVisibleTo(sent.Networks) == true ? service.Before : ServiceRoutes.None;
+            var after = service.After?.IsVisibleTo(now.Networks) == true ? service.After : ServiceRoutes.None;
             services.Add(new(service.Key, before.Service, after.Service));
             tasks.AddRange(MapDifference.Between(before.Tasks, after.Tasks));
         }
@@ -29,7 +29,7 @@ internal static class NetworkDiff
         foreach (var name in Changed(sent, now, static routes => routes.Names))
             names.Add(new(name.Key, IfVisible(name.Before, sent), IfVisible(name.After, now)));
         var networks = new Rows<RoutedNetwork>();
-        foreach (var network in sent.Carried.Union(now.Carried))
+        foreach (var network in sent.Networks.Union(now.Networks))
             networks.Add(new(network.Value, RowOf(sent, network), RowOf(now, network)));
         var nodes = new Rows<RoutedNode>();
         nodes.AddRange(MapDifference.Between(sent.Routes.Nodes, now.Routes.Nodes));
@@ -44,15 +44,15 @@ internal static class NetworkDiff
             Services = services.Put,
             Tasks = tasks.Put,
             // A released node number may have been reused at once.
-            GoneNodes = [.. nodes.Gone.Select(node => node.Number).Except(nodes.Put.Select(node => node.Number))],
-            GoneNetworks = [.. networks.Gone.Select(network => network.Id)],
-            GoneServices = [.. services.Gone.Select(service => service.Id)],
-            GoneTasks = [.. tasks.Gone.Select(task => task.Id)],
+            RemovedNodes = [.. nodes.Removed.Select(node => node.Number).Except(nodes.Put.Select(node => node.Number))],
+            RemovedNetworks = [.. networks.Removed.Select(network => network.Id)],
+            RemovedServices = [.. services.Removed.Select(service => service.Id)],
+            RemovedTasks = [.. tasks.Removed.Select(task => task.Id)],
             Proxy = ReferenceEquals(old.Settings, gateway.Settings) ? null : gateway.Settings ?? new ProxySettings(),
             Certificates = certificates.Put,
-            GoneCertificates = [.. certificates.Gone.Select(certificate => certificate.Host)],
+            RemovedCertificates = [.. certificates.Removed.Select(certificate => certificate.Host)],
             Names = names.Put,
-            GoneNames = [.. names.Gone.Select(name => name.Id)],
+            RemovedNames = [.. names.Removed.Select(name => name.Id)],
         };
     }
 
@@ -62,15 +62,15 @@ internal static class NetworkDiff
         Services = [.. set.Services.Select(service => service.Http is null ? service : service with { Http = null })],
         Proxy = null,
         Certificates = [],
-        GoneCertificates = [],
+        RemovedCertificates = [],
     };
 
     /// <summary>Includes the services on networks that the node has joined or left.</summary>
     private static IEnumerable<MapChange<ServiceRoutes>> ChangedServices(RouteView sent, RouteView now)
     {
         var changed = MapDifference.Between(sent.Routes.Services, now.Routes.Services);
-        var others = sent.Carried.Except(now.Carried).SelectMany(sent.Routes.ServicesOn)
-            .Concat(now.Carried.Except(sent.Carried).SelectMany(now.Routes.ServicesOn))
+        var others = sent.Networks.Except(now.Networks).SelectMany(sent.Routes.ServicesOn)
+            .Concat(now.Networks.Except(sent.Networks).SelectMany(now.Routes.ServicesOn))
             .Select(id => new MapChange<ServiceRoutes>(
                 id, sent.Routes.Services.GetValueOrDefault(id), now.Routes.Services.GetValueOrDefault(id)));
         return changed.Concat(others).DistinctBy(service => service.Key, StringComparer.Ordinal);
@@ -82,26 +82,26 @@ internal static class NetworkDiff
         where T : class
     {
         var (before, after) = (rows(sent.Routes), rows(now.Routes));
-        return sent.Carried.AsSpan().SequenceEqual(now.Carried.AsSpan())
+        return sent.Networks.AsSpan().SequenceEqual(now.Networks.AsSpan())
             ? MapDifference.Between(before, after)
             : before.Keys.Union(after.Keys, StringComparer.Ordinal).Select(
                 key => new MapChange<T>(key, before.GetValueOrDefault(key), after.GetValueOrDefault(key)));
     }
 
     private static RoutedTask? IfVisible(RoutedTask? container, RouteView view) =>
-        container?.Addresses.Any(address => view.Carried.Contains(address.Network)) == true ? container : null;
+        container?.Addresses.Any(address => view.Networks.Contains(address.Network)) == true ? container : null;
 
     private static RoutedName? IfVisible(RoutedName? name, RouteView view) =>
-        name is not null && view.Carried.Contains(name.Spec.Network) ? name : null;
+        name is not null && view.Networks.Contains(name.Spec.Network) ? name : null;
 
     private static RoutedNetwork? RowOf(RouteView view, NetworkId network) =>
-        view.Carried.Contains(network) ? view.Routes.Networks.GetValueOrDefault(network.Value) : null;
+        view.Networks.Contains(network) ? view.Routes.Networks.GetValueOrDefault(network.Value) : null;
 
     private sealed class Rows<T> where T : class
     {
         private readonly ImmutableArray<T>.Builder _put = ImmutableArray.CreateBuilder<T>();
 
-        public List<T> Gone { get; } = [];
+        public List<T> Removed { get; } = [];
 
         public ImmutableArray<T> Put => _put.ToImmutable();
 
@@ -112,7 +112,7 @@ internal static class NetworkDiff
             if (change.After is not null)
                 _put.Add(change.After);
             else
-                Gone.Add(change.Before!);
+                Removed.Add(change.Before!);
         }
 
         public void AddRange(IEnumerable<MapChange<T>> changes)

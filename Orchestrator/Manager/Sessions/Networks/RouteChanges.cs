@@ -62,7 +62,7 @@ internal sealed class RouteChanges
     public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
 
     /// <summary>Whether other nodes can route to the node's tasks and containers.</summary>
-    public static bool IsReached(Node? node) => node is { Number: not 0, IsDown: false };
+    public static bool IsReachable(Node? node) => node is { Number: not 0, IsDown: false };
 
     /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>
     public static bool MayCarryTraffic(Node? node) =>
@@ -101,7 +101,7 @@ internal sealed class RouteChanges
     }
 
     private static bool HasSameRouting(Node? before, Node? after) =>
-        IsReached(before) == IsReached(after) && before?.Number == after?.Number
+        IsReachable(before) == IsReachable(after) && before?.Number == after?.Number
         && Primaries.MayHostPrimary(before) == Primaries.MayHostPrimary(after)
         && MayCarryTraffic(before) == MayCarryTraffic(after);
 
@@ -122,7 +122,7 @@ internal sealed class RouteChanges
         && before.IsIsolated == after.IsIsolated
         && before.Status.IsOnTrial == after.Status.IsOnTrial
         && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
-        && !Primaries.Differ(before, after)
+        && !Primaries.MayChange(before, after)
         && !PlannedOutages.Differ(before, after);
 
     private static bool IsOnNetworks(StateSnapshot state, ServiceTask task) =>

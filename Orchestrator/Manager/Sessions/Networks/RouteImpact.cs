@@ -25,11 +25,11 @@ internal sealed class RouteImpact
         ];
     }
 
-    public bool Concerns(NodeId node)
+    public bool Affects(NodeId node)
     {
         if (_affectsAll)
             return true;
-        var carried = _services.IsEmpty ? [] : _after.CarriedBy(node);
-        return _services.Any(service => service.IsVisibleTo(carried));
+        var networks = _services.IsEmpty ? [] : _after.NetworksFor(node);
+        return _services.Any(service => service.IsVisibleTo(networks));
     }
 }

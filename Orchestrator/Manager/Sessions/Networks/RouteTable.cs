@@ -32,7 +32,7 @@ internal sealed record RouteTable
     public static RouteTable Of(StateSnapshot state) => Empty.After(state);
 
     /// <summary>The networks that are sent to a node.</summary>
-    public ImmutableArray<NetworkId> CarriedBy(NodeId node)
+    public ImmutableArray<NetworkId> NetworksFor(NodeId node)
     {
         var joined = Joined.GetValueOrDefault(node.Value, []);
         return joined.IsEmpty ? Attachable : Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
@@ -48,24 +48,24 @@ internal sealed record RouteTable
     public RouteTable After(StateSnapshot state, DateTimeOffset? now = null)
     {
         var changes = new RouteChanges(State, state);
-        var networks = Put(Routes.Networks, changes.Networks, id => RowOf(state.Network(new(id))));
+        var networks = Update(Routes.Networks, changes.Networks, id => RowOf(state.Network(new(id))));
         changes.AddServices(Routes.Gateway.AffectedBy(State, state));
         changes.AddServices(Handovers.Keys);
         var handovers = now is null ? Empty.Handovers : DomainHandover.After(this, changes.Services, state, now.Value);
-        var services = Put(Routes.Services, changes.Services, id => handovers.TryGetValue(id, out var handover)
+        var services = Update(Routes.Services, changes.Services, id => handovers.TryGetValue(id, out var handover)
             ? ServiceRoutes.During(handover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
             : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id)));
         var routes = new Routes
         {
             DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
-            Nodes = Put(Routes.Nodes, changes.Nodes, id => RowOf(state.Node(new(id)))),
+            Nodes = Update(Routes.Nodes, changes.Nodes, id => RowOf(state.Node(new(id)))),
             Networks = networks,
             Services = services,
             ServicesByNetwork = Index(services),
             Gateway = Routes.Gateway.After(state, Routes.Services, services).WithNodes(State, state, changes.Nodes),
-            Containers = Put(Routes.Containers, changes.Containers, id => RowOf(
+            Containers = Update(Routes.Containers, changes.Containers, id => RowOf(
                 state, state.Containers.GetValueOrDefault(id))),
-            Names = Put(Routes.Names, changes.Names, id => RowOf(
+            Names = Update(Routes.Names, changes.Names, id => RowOf(
                 state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
         };
         var isSame = routes.AreSameAs(Routes);
@@ -75,14 +75,14 @@ internal sealed record RouteTable
             Routes = isSame ? Routes : routes,
             Version = isSame ? Version : Version + 1,
             Handovers = handovers,
-            Joined = Join(state, changes.Hosts),
+            Joined = JoinedAfter(state, changes.Hosts),
             Attachable = ReferenceEquals(networks, Routes.Networks)
                 ? Attachable
                 : [.. networks.Values.Where(network => network.Attachable).Select(network => network.Id)],
         };
     }
 
-    private static SortedMap<T> Put<T>(SortedMap<T> rows, IReadOnlyCollection<string> changed, Func<string, T?> rowOf)
+    private static SortedMap<T> Update<T>(SortedMap<T> rows, IReadOnlyCollection<string> changed, Func<string, T?> rowOf)
         where T : class
     {
         if (changed.Count == 0)
@@ -116,7 +116,7 @@ internal sealed record RouteTable
         return index.ToImmutable();
     }
 
-    private SortedMap<ImmutableArray<NetworkId>> Join(StateSnapshot state, IReadOnlyCollection<string> hosts)
+    private SortedMap<ImmutableArray<NetworkId>> JoinedAfter(StateSnapshot state, IReadOnlyCollection<string> hosts)
     {
         if (hosts.Count == 0)
             return Joined;
@@ -153,7 +153,7 @@ internal sealed record RouteTable
     };
 
     private static RoutedTask? RowOf(StateSnapshot state, AttachedContainer? container) =>
-        container is not null && RouteChanges.IsReached(state.Node(container.NodeId))
+        container is not null && RouteChanges.IsReachable(state.Node(container.NodeId))
             ? new RoutedTask
             {
                 Id = new TaskId(container.Endpoint),
@@ -193,7 +193,7 @@ internal sealed record RouteTable
         Ingress = network.Spec.Ingress,
         Attachable = network.Spec.Attachable,
         Encrypted = network.Spec.IsEncrypted,
-        ForeignDriver = network.Spec.Driver == NetworkSpec.Overlay ? "" : network.Spec.Driver,
+        EngineDriver = network.Spec.Driver == NetworkSpec.Overlay ? "" : network.Spec.Driver,
         ConfigFrom = network.Spec.ConfigFrom,
         Options = network.Spec.Options,
         Stack = network.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),

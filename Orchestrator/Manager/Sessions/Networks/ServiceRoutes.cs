@@ -51,19 +51,19 @@ internal sealed record ServiceRoutes
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var hasDomain = sent?.Http is { Routes.IsEmpty: false };
         var isPublished = hasDomain || HasOtherEntryPoint(state, stored, service, sent);
-        var isLastResort = !state.TasksOf(id).Values.Any(
-            task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
-        if (sent is not null && service is not null && isLastResort)
+        var noneServes = !state.TasksOf(id).Values.Any(
+            task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node)));
+        if (sent is not null && service is not null && noneServes)
             sent = WithoutServingTask(state, service, sent);
         var standbys = stored is null ? [] : StandbyTrial.Standbys(state, stored);
         var onTrial = stored is null ? [] : StandbyTrial.OnTrial(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
-            if (RowOf(state, task, service, isLastResort) is not { } row)
+            if (RowOf(state, task, service, noneServes) is not { } row)
                 continue;
             if (standbys.Contains(task.Id))
                 row = row with { IsStandby = true };
-            else if (row.Serves && !isLastResort && onTrial.Contains(task.Id))
+            else if (row.Serves && !noneServes && onTrial.Contains(task.Id))
                 row = row with { Serves = false, IsOnTrial = true };
             tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
@@ -100,8 +100,8 @@ internal sealed record ServiceRoutes
         return next.IsSameAs(before) ? before : next;
     }
 
-    /// <param name="carried">the networks that are sent to the node</param>
-    public bool IsVisibleTo(ImmutableArray<NetworkId> carried) => IsPublished || Networks.Any(carried.Contains);
+    /// <param name="networks">the networks that are sent to the node</param>
+    public bool IsVisibleTo(ImmutableArray<NetworkId> networks) => IsPublished || Networks.Any(networks.Contains);
 
     private static bool HasOtherEntryPoint(
         StateSnapshot state, Service? stored, Service? served, RoutedService? row) =>
@@ -116,7 +116,7 @@ internal sealed record ServiceRoutes
     private ServiceRoutes WithDomainsOf(ServiceRoutes before, StateSnapshot state)
     {
         // Another service may already have the addresses and ports of a removed one.
-        var row = Service ?? (before.Service is { } gone ? gone with { Endpoints = [], Ports = [] } : null);
+        var row = Service ?? (before.Service is { } removed ? removed with { Endpoints = [], Ports = [] } : null);
         if (row is null)
             return this;
         var current = Service?.Http ?? new HttpService();
@@ -139,7 +139,7 @@ internal sealed record ServiceRoutes
         {
             if (!before.Tasks.TryGetValue(task.Id.Value, out var known))
                 return task;
-            var isRetained = state.Service(row.Id) is null && known.Serves && state.Task(task.Id)!.Status.Serves;
+            var isRetained = state.Service(row.Id) is null && known.Serves && state.Task(task.Id)!.Status.IsServing;
             return task with
             {
                 HttpPort = known.HttpPort > 0 ? known.HttpPort : task.HttpPort, Serves = task.Serves || isRetained,
@@ -163,14 +163,14 @@ internal sealed record ServiceRoutes
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
     /// <summary>Returns a row only if the task is on its node and is reachable there.</summary>
-    /// <param name="isLastResort">no task serves on a node that is up, so those on nodes that are down are used</param>
-    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool isLastResort)
+    /// <param name="noneServes">no task serves on a node that is up, so those on nodes that are down are used</param>
+    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool noneServes)
     {
         if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
             return null;
         if (task.NodeId is not { } id || state.Node(id) is not { } node)
             return null;
-        if (!RouteChanges.IsReached(node) && !StaysRoutedOnDownNode(state, task, node, isLastResort))
+        if (!RouteChanges.IsReachable(node) && !StaysRoutedOnDownNode(state, task, node, noneServes))
             return null;
         var spec = state.SpecOf(task);
         return new RoutedTask
@@ -183,27 +183,27 @@ internal sealed record ServiceRoutes
             Addresses = WorkloadPorts.Reachable(state, task, service, DefaultRouteFirst(state, task)),
             Aliases = TaskAliases.Of(task, spec, node),
             Subdomain = IdentityOptions.Subdomain.Of(spec),
-            IsWanted = IsWanted(task),
+            IsDesired = IsWanted(task),
             Revision = task.Revision,
             HttpPort = service is null ? 0 : TargetPorts.Of(state, service, task),
             Targets = service is null ? [] : TargetPorts.TargetsOf(state, service, task),
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any(
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            Serves = isLastResort
+            Serves = noneServes
                 ? Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service)
-                : Serves(task) && RouteChanges.IsReached(node),
+                : Serves(task) && RouteChanges.IsReachable(node),
             IsSuspended = MayResume(task) && !Serves(task) && !task.Status.AwaitsLongRequest,
-            IsTakingOver = isLastResort && IsTakingOver(task),
+            IsTakingOver = noneServes && IsTakingOver(task),
             Ports = service is null || service.TemplateRevision == task.Revision
                 ? []
                 : OtherPorts(WorkloadPorts.Of(state, task, service), service.IngressPorts),
         };
     }
 
-    private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool isLastResort) =>
+    private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneServes) =>
         RouteChanges.MayCarryTraffic(node)
-        && ((isLastResort && Serves(task)) || task.Status.IsPrimary || (IsWanted(task) && IsStateful(state, task)));
+        && ((noneServes && Serves(task)) || task.Status.IsPrimary || (IsWanted(task) && IsStateful(state, task)));
 
     /// <summary>A task whose stop waits for a long request keeps serving, or all other requests would wait.</summary>
     private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
@@ -213,7 +213,7 @@ internal sealed record ServiceRoutes
     /// <summary>The task keeps its routes for outgoing connections. No name that clients know resolves to it.</summary>
     private static RoutedTask Isolated(RoutedTask row) => row with
     {
-        Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsWanted = false, IsTakingOver = false,
+        Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsDesired = false, IsTakingOver = false,
     };
 
     /// <summary>
@@ -242,23 +242,23 @@ internal sealed record ServiceRoutes
     }
 
     /// <summary>When a published port gets a new target, older tasks still receive it on their old target.</summary>
-    /// <param name="own">the ports that the task was created with</param>
+    /// <param name="original">the ports that the task was created with</param>
     /// <param name="now">the ports that the service publishes now</param>
     private static ImmutableArray<PortConfig> OtherPorts(
-        ImmutableArray<PortConfig> own, ImmutableArray<PortConfig> now)
+        ImmutableArray<PortConfig> original, ImmutableArray<PortConfig> now)
     {
         return [.. now.Select(port => port with { Target = TargetOf(port) }).Except(now)];
 
         uint TargetOf(PortConfig port)
         {
-            var known = own.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
+            var known = original.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
             return (known.FirstOrDefault(old => old.Published == port.Published)
                 ?? known.FirstOrDefault(old => old.Target == port.Target))?.Target ?? 0;
         }
     }
 
     /// <summary>Whether the task may receive new connections.</summary>
-    public static bool Serves(ServiceTask task) => task.Status.Serves && task.Desired <= TaskState.Complete
+    public static bool Serves(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
     /// <summary>
@@ -319,22 +319,22 @@ internal sealed record ServiceRoutes
             if (!before.TryGetValue(task.Id.Value, out var known) || !AreEqual(known, task))
                 merged[task.Id.Value] = task;
         if (merged.Count > tasks.Count)
-            foreach (var gone in before.Keys.Except(tasks.Select(task => task.Id.Value), StringComparer.Ordinal))
-                merged.Remove(gone);
+            foreach (var removed in before.Keys.Except(tasks.Select(task => task.Id.Value), StringComparer.Ordinal))
+                merged.Remove(removed);
         return merged.ToImmutable();
     }
 
-    private static bool AreEqual(RoutedTask left, RoutedTask other) =>
-        left.Serves == other.Serves && left.Node == other.Node && left.Name == other.Name
-        && left.IsTakingOver == other.IsTakingOver && left.IsStandby == other.IsStandby
-        && left.IsOnTrial == other.IsOnTrial
-        && left.HttpPort == other.HttpPort && left.Revision == other.Revision && left.IsSuspended == other.IsSuspended
-        && left.IsWanted == other.IsWanted && left.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
-        && left.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
-        && left.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan()) && left.Targets.SequenceEqual(other.Targets);
+    private static bool AreEqual(RoutedTask left, RoutedTask right) =>
+        left.Serves == right.Serves && left.Node == right.Node && left.Name == right.Name
+        && left.IsTakingOver == right.IsTakingOver && left.IsStandby == right.IsStandby
+        && left.IsOnTrial == right.IsOnTrial
+        && left.HttpPort == right.HttpPort && left.Revision == right.Revision && left.IsSuspended == right.IsSuspended
+        && left.IsDesired == right.IsDesired && left.Aliases.AsSpan().SequenceEqual(right.Aliases.AsSpan())
+        && left.Addresses.AsSpan().SequenceEqual(right.Addresses.AsSpan())
+        && left.Ports.AsSpan().SequenceEqual(right.Ports.AsSpan()) && left.Targets.SequenceEqual(right.Targets);
 
-    private bool IsSameAs(ServiceRoutes other) =>
-        ReferenceEquals(Service, other.Service) && ReferenceEquals(Tasks, other.Tasks)
-        && IsPublished == other.IsPublished && Networks.AsSpan().SequenceEqual(other.Networks.AsSpan())
-        && Inputs.SequenceEqual(other.Inputs) && Certificates.SequenceEqual(other.Certificates);
+    private bool IsSameAs(ServiceRoutes right) =>
+        ReferenceEquals(Service, right.Service) && ReferenceEquals(Tasks, right.Tasks)
+        && IsPublished == right.IsPublished && Networks.AsSpan().SequenceEqual(right.Networks.AsSpan())
+        && Inputs.SequenceEqual(right.Inputs) && Certificates.SequenceEqual(right.Certificates);
 }

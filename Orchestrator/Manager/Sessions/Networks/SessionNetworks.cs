@@ -7,13 +7,13 @@ internal sealed class SessionNetworks
 
     /// <summary>Unacknowledged sets, each with the version of the table that it was built from.</summary>
     private readonly Queue<SentRoutes> _sent = new();
-    private RouteView _view = RouteView.Nothing;
+    private RouteView _view = RouteView.Empty;
     private ulong _number;
     private ulong _version;
     private ulong _applied;
 
     /// <summary>The <see cref="RouteTable.Version"/> up to which the node has applied all relevant changes.</summary>
-    public ulong InForce
+    public ulong AppliedVersion
     {
         get
         {
@@ -36,9 +36,9 @@ internal sealed class SessionNetworks
     {
         lock (_gate)
         {
-            var next = new RouteView(table.Routes, table.CarriedBy(self.Id));
+            var next = new RouteView(table.Routes, table.NetworksFor(self.Id));
             var isFirst = _number == 0;
-            var set = GatewayShare.For(self.Id, _view, next);
+            var set = GatewayFilter.For(self.Id, _view, next);
             if (!hasGateway)
                 set = NetworkDiff.WithoutGateway(set);
             var mustSend = isFirst || !set.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;

@@ -11,7 +11,7 @@ internal static class WorkloadPorts
         if (!WorkloadUpdates.AppliesTo(service.Spec))
             return state.SpecOf(task).Endpoint?.Ports ?? [];
         // An update may change the program and its target port together.
-        if (service.UpdateStatus is { From: { } before } and ({ IsUnderWay: true } or { IsPaused: true })
+        if (service.UpdateStatus is { From: { } before } and ({ IsInProgress: true } or { IsPaused: true })
             && state.Revision(service.Id, before)?.Spec.Endpoint is { } endpoint)
             return endpoint.Ports.AddRange(service.IngressPorts);
         return service.IngressPorts;

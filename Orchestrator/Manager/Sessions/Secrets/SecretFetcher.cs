@@ -17,7 +17,7 @@ internal sealed class SecretFetcher(DispatchingContext context)
 
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _plugins = new(StringComparer.Ordinal);
     private readonly ConditionalWeakTable<Secret, SemaphoreSlim> _secrets = [];
-    private readonly Chance _jitter = new();
+    private readonly Randomness _jitter = new();
 
     /// <summary>A prepared task has its values, and its node keeps them.</summary>
     public static bool NeedsValues(ServiceTask task) =>

@@ -20,16 +20,16 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
     private TaskMap? _tasks;
 
     /// <summary>The file changes to send before the assignments of this state.</summary>
-    /// <param name="knowsDrivers">false for version 0.2, which would treat a driver's secret as empty</param>
-    public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool knowsDrivers = false)
+    /// <param name="hasDrivers">false for version 0.2, which would treat a driver's secret as empty</param>
+    public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool hasDrivers = false)
     {
         var tasks = state.TasksOn(node);
         if (ReferenceEquals(tasks, _tasks) || (_known.IsEmpty && state.Secrets.IsEmpty && state.Configs.IsEmpty))
             return [];
         _tasks = tasks;
-        var needed = tasks.Values.Where(MayRead).Select(state.SpecOf).Where(spec => spec.Template.NamesFiles())
+        var needed = tasks.Values.Where(MayRead).Select(state.SpecOf).Where(spec => spec.Template.UsesFiles())
             .SelectMany(spec => ServiceFiles.Of(state, spec))
-            .Where(file => knowsDrivers || file.Driver is null).DistinctBy(file => file.Id).ToList();
+            .Where(file => hasDrivers || file.Driver is null).DistinctBy(file => file.Id).ToList();
         var removed = _known.Except(needed.Select(file => file.Id));
         var missing = needed.Where(file => !_known.Contains(file.Id)).ToList();
         _known = [.. needed.Select(file => file.Id)];

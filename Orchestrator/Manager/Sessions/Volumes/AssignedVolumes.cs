@@ -24,7 +24,7 @@ internal static class AssignedVolumes
             var options = mount.Volume ?? new VolumeOptions();
             var active = mount with
             {
-                Source = EngineNames.Plain(volume.EngineName), // the agent adds the prefix
+                Source = EngineNames.DisplayName(volume.EngineName), // the agent adds the prefix
                 Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
             };
             var isRequired = volume is { IsActive: true, IsCreated: true }
@@ -41,7 +41,7 @@ internal static class AssignedVolumes
                     : assignment.RequiredVolumes,
             };
         }
-        return DumpLoads.LacksHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
+        return DumpLoads.HasWithheldPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }
 
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>

@@ -22,7 +22,7 @@ internal sealed partial class HistoryReplication(
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaderInterval = TimeSpan.FromMinutes(5);
 
-    private readonly SteadyClock _clock = new(time);
+    private readonly MonotonicClock _clock = new(time);
     private readonly Dictionary<string, DateTimeOffset> _due = new(StringComparer.Ordinal);
     private readonly List<List<HistoryRow>> _parts = [];
     private readonly List<HistoryRow> _merged = [];

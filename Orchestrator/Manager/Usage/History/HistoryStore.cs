@@ -42,7 +42,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     private long Now => _time.GetUtcNow().ToUnixTimeSeconds();
 
     public bool Has(HistoryTier tier, long start) =>
-        Buffered(tier, start) is not null || _tiers.Value[tier.Step].With(start) is not null;
+        Buffered(tier, start) is not null || _tiers.Value[tier.Step].SegmentWith(start) is not null;
 
     /// <summary>Unordered. A frame that is being written may appear twice.</summary>
     public IEnumerable<long> FrameStarts(HistoryTier tier) =>
@@ -77,7 +77,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
             if (Buffered(tier, start) is { } buffered)
                 rows.AddRange(buffered);
             else
-                _tiers.Value[tier.Step].With(start)?.Read(start, rows);
+                _tiers.Value[tier.Step].SegmentWith(start)?.Read(start, rows);
             rows.RemoveAll(row => !row.IsIntact(start));
         }
         catch (Exception e) when (IsDiskError(e))
@@ -158,7 +158,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
         try
         {
-            return _tiers.Value[tier.Step].With(start)?.Find(start, key, ref position);
+            return _tiers.Value[tier.Step].SegmentWith(start)?.Find(start, key, ref position);
         }
         catch (Exception e) when (IsDiskError(e))
         {

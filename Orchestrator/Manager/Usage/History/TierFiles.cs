@@ -14,7 +14,7 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
 
     public IEnumerable<long> FrameStarts => _segments.Values.SelectMany(segment => segment.FrameStarts);
 
-    public HistorySegment? With(long start) =>
+    public HistorySegment? SegmentWith(long start) =>
         _segments.TryGetValue(HistoryTier.Floor(start, tier.SegmentSpan), out var segment) && segment.Has(start)
             ? segment
             : null;

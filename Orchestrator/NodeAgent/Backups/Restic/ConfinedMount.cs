@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Backups.Restic;
 /// A mount namespace in which the links and devices below one directory cannot be followed or opened. restic walks by
 /// path, so a task could otherwise lead it to the host's files by replacing a directory with a link.
 /// </summary>
-internal sealed class ConfinedMount(string nsenter, SafeFileHandle space) : IDisposable
+internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : IDisposable
 {
     private const uint NoSymlinkFollow = 0x100;
 
@@ -35,11 +35,11 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle space) : IDis
     /// </summary>
     public string[] Prefix(string workingDirectory) =>
     [
-        nsenter, $"--mount=/proc/{Environment.ProcessId}/fd/{space.DangerousGetHandle()}", "--",
+        nsenter, $"--mount=/proc/{Environment.ProcessId}/fd/{mountNs.DangerousGetHandle()}", "--",
         "/bin/sh", "-c", """cd "$0" && exec "$@" """, workingDirectory,
     ];
 
-    public void Dispose() => space.Dispose();
+    public void Dispose() => mountNs.Dispose();
 
     private static SafeFileHandle? Enter(string directory)
     {

@@ -38,7 +38,7 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
     }
 
     /// <exception cref="ResticException">restic failed</exception>
-    public void Require()
+    public void EnsureSuccess()
     {
         if (Code != 0)
             throw new ResticException(Message) { IsLocked = IsLocked };

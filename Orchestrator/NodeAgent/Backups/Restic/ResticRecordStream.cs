@@ -12,14 +12,14 @@ internal sealed class ResticRecordStream(Stream output) : ForwardStream
     public override bool CanWrite => false;
 
     /// <exception cref="ResticException">a line is too long</exception>
-    public static async Task ReadLinesAsync(Stream output, Action<string> take, CancellationToken ct)
+    public static async Task ReadLinesAsync(Stream output, Action<string> onLine, CancellationToken ct)
     {
         await using var records = new ResticRecordStream(output);
         using var reader = new StreamReader(records);
         while (await reader.ReadLineAsync(ct) is { } line)
         {
             records.EndRecord();
-            take(line);
+            onLine(line);
         }
     }
 

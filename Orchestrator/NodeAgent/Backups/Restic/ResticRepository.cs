@@ -46,7 +46,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var (exit, snapshots) = await SnapshotsAsync(request.Host, [ResticSnapshot.Tag], request.Snapshot, ct);
         if (!exit.IsRepositoryMissing)
         {
-            exit.Require();
+            exit.EnsureSuccess();
             return new ResticResult { Snapshots = snapshots };
         }
         if (!creates)
@@ -100,7 +100,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var (exit, result) = await SaveAsync(
             request.Host, ["--stdin", $"--stdin-filename={request.FileName}", "--force"],
             call => call with { Write = write }, ct);
-        exit.Require();
+        exit.EnsureSuccess();
         return result;
     }
 
@@ -115,7 +115,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         ];
         string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
         var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
-        exit.Require();
+        exit.EnsureSuccess();
         string[] ids = [.. precopies.Select(copy => copy.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
         if (ids.Length > 0)
             await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
@@ -137,7 +137,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         {
             listing.Add(line);
             restic.Meter.Steps++;
-        })), ct)).Require();
+        })), ct)).EnsureSuccess();
         var root = listing.RequireRoot();
         restic.Meter.BytesTotal = listing.Bytes;
         var staging = $"{directory}.restoring";
@@ -150,7 +150,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             string[] sparse = await VersionAsync(ct) >= SparseVersion ? ["--sparse"] : [];
             var call = new ResticCall(
                 ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
-            (await restic.RunAsync(call with { Written = Measure, Mount = mount }, ct)).Require();
+            (await restic.RunAsync(call with { Written = Measure, Mount = mount }, ct)).EnsureSuccess();
             await Task.Run(() => VolumeFiles.Publish(staging + root, directory), ct);
         }
         finally
@@ -172,7 +172,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     public async Task<ResticResult> RestoreAsync(Func<Stream, CancellationToken, Task> read, CancellationToken ct)
     {
         var call = new ResticCall(["dump", "--no-lock", request.Snapshot, $"/{request.FileName}"], read);
-        (await restic.RunAsync(call, ct)).Require();
+        (await restic.RunAsync(call, ct)).EnsureSuccess();
         return new ResticResult { Bytes = restic.Meter.BytesDone };
     }
 
@@ -196,9 +196,9 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
 
     private static Task DiscardAsync(Stream output, CancellationToken ct) => output.CopyToAsync(Stream.Null, ct);
 
-    private static Func<Stream, CancellationToken, Task> Messages(Action<ResticLine> take) => (output, ct) =>
+    private static Func<Stream, CancellationToken, Task> Messages(Action<ResticLine> onLine) => (output, ct) =>
         ResticRecordStream.ReadLinesAsync(
-            output, line => take(ResticOutput.Parse(line) ?? new ResticLine { Message = line }), ct);
+            output, line => onLine(ResticOutput.Parse(line) ?? new ResticLine { Message = line }), ct);
 
     private static int TagBytesOf(ResticSnapshot snapshot) =>
         snapshot.Tags.Sum(tag => System.Text.Encoding.UTF8.GetByteCount(tag) + 3);
@@ -212,7 +212,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     }
 
     private async Task RunAsync(string[] arguments, CancellationToken ct) =>
-        (await restic.RunAsync(new(arguments, DiscardAsync), ct)).Require();
+        (await restic.RunAsync(new(arguments, DiscardAsync), ct)).EnsureSuccess();
 
     /// <returns>an exit with code 0, or with the code for an incomplete snapshot</returns>
     private async Task<(ResticExit Exit, ResticResult Result)> SaveAsync(
@@ -229,7 +229,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         }));
         var exit = await restic.RunAsync(adapt(call), ct);
         if (exit.Code != ResticExit.Incomplete)
-            exit.Require();
+            exit.EnsureSuccess();
         return ResticOutput.IsSnapshotId(summary.SnapshotId)
             ? (exit, new ResticResult { Snapshot = summary.SnapshotId!, Bytes = summary.TotalBytesProcessed })
             : throw new ResticException($"restic saved no snapshot. {exit.Message}");

@@ -16,11 +16,11 @@ internal sealed class VanishedFiles(string directory, DateTimeOffset startedAt)
                 || cause.EndsWith(ResticOutput.NotDirectory, StringComparison.Ordinal);
         // Versions before 0.17.1 may omit the cause. They also garble names that are not UTF-8.
         return error.Item is { } item && item.AsSpan().IndexOfAny('\uFFFD', '\0') < 0
-            && IsGoneOrNew(Path.Combine(Path.GetDirectoryName(directory)!, item));
+            && IsMissingOrNew(Path.Combine(Path.GetDirectoryName(directory)!, item));
     }
 
     /// <summary>The task may already have created another file with the same name.</summary>
-    private bool IsGoneOrNew(string path)
+    private bool IsMissingOrNew(string path)
     {
         const uint Times = LibC.STATX_BTIME | LibC.STATX_CTIME;
         if (LibC.statx(LibC.AT_FDCWD, path, LibC.AT_SYMLINK_NOFOLLOW, Times, out var status) < 0)

@@ -6,8 +6,8 @@ namespace Orchestrator.NodeAgent.Backups.Restic;
 /// <summary>The blocking file operations around a backup or a restore.</summary>
 internal static class VolumeFiles
 {
-    private const long Now = (1 << 30) - 1;
-    private const long Unchanged = (1 << 30) - 2;
+    private const long UtimeNow = (1 << 30) - 1;
+    private const long UtimeOmit = (1 << 30) - 2;
 
     /// <summary>A program with fewer files may replace all of them in normal operation, as Redis does.</summary>
     private const int MinRecreatedFiles = 10;
@@ -42,7 +42,7 @@ internal static class VolumeFiles
                 return !entry.IsDirectory && entry.LastWriteTimeUtc >= since - ClockMargin;
             },
         };
-        long[] accessTimeOnly = [0, Now, 0, Unchanged];
+        long[] accessTimeOnly = [0, UtimeNow, 0, UtimeOmit];
         foreach (var path in recent)
             if (LibC.utimensat(LibC.AT_FDCWD, path, accessTimeOnly, LibC.AT_SYMLINK_NOFOLLOW) < 0)
                 throw Failure($"cannot mark {path} as changed");

@@ -68,9 +68,9 @@ internal static class ForwardingHeaders
 
     private static void Replace(HttpRequestHeaders headers, GatewayHeader header)
     {
-        var normalized = ReservedHeaders.Plain(header.Name);
+        var normalized = ReservedHeaders.Normalize(header.Name);
         var spellings = headers.NonValidated.Select(pair => pair.Key)
-            .Where(name => ReservedHeaders.Plain(name).Equals(normalized, StringComparison.OrdinalIgnoreCase));
+            .Where(name => ReservedHeaders.Normalize(name).Equals(normalized, StringComparison.OrdinalIgnoreCase));
         foreach (var name in spellings.ToList())
             headers.Remove(name);
         if (header.Value.Length > 0)

@@ -19,18 +19,18 @@ internal static class GatewayRequests
     public static ValueTask<LocalReply?> AdmitAsync(
         Exchange exchange, ProxyTable table, HealthEndpoint health, HeldRequests held)
     {
-        if (health.IsCheck(exchange, table))
+        if (health.IsHealthCheck(exchange, table))
             return health.RespondAsync(table);
         var reply = Admit(exchange, table);
-        return reply is null && exchange.Route!.Rules.RequiresLogin ? AuthenticateAsync(exchange, held) : new(reply);
+        return reply is null && exchange.Route!.Rules.RequiresAuth ? AuthenticateAsync(exchange, held) : new(reply);
     }
 
     private static async ValueTask<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests held)
     {
         var rules = exchange.Route!.Rules;
-        if (rules.Logins is { } basic && await basic.AuthenticateAsync(exchange) is { } refusal)
+        if (rules.BasicAuth is { } basic && await basic.AuthenticateAsync(exchange) is { } refusal)
             return refusal;
-        return rules.ForwardLogins is { } forward ? await forward.AuthenticateAsync(exchange, held) : null;
+        return rules.ForwardAuth is { } forward ? await forward.AuthenticateAsync(exchange, held) : null;
     }
 
     private static LocalReply? Admit(Exchange exchange, ProxyTable table)
@@ -67,7 +67,7 @@ internal static class GatewayRequests
         // A task may serve the challenges of a name whose certificate it obtains itself. A browser must never be
         // asked for a password without TLS.
         var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None
-            && (!isChallenge || route.Rules.RequiresLogin);
+            && (!isChallenge || route.Rules.RequiresAuth);
         if (route.Spec.RedirectTo.Length > 0)
             return Redirect(exchange, table, route.Spec.RedirectTo, wantsHttps || exchange.IsHttps);
         if (wantsHttps && !exchange.IsHttps)

@@ -50,7 +50,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
         }
     }
 
-    public void Take(NodeContact contact)
+    public void SetContact(NodeContact contact)
     {
         if (contact == NodeContact.Unchanged)
             return;
@@ -63,7 +63,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
     }
 
     /// <summary>Called for each request. Also closes the connection if this node should get no more traffic.</summary>
-    public bool IsCheck(Exchange exchange, ProxyTable table)
+    public bool IsHealthCheck(Exchange exchange, ProxyTable table)
     {
         var isCheck = RequestPath.PathOf(exchange.Target) is HealthPath;
         var isShuttingDown = _contact == NodeContact.ShuttingDown;
@@ -95,7 +95,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
         // All nodes lose the managers together, so one broken site must not take the others out of the load balancer.
         // A stopped daemon affects only this node, and the other nodes have the site's current tasks.
         var sites = await _backends.ReadAsync(table);
-        return sites.AreAllGone || (!hasDaemon && sites.IsRemoteOneGone) ? Outdated : Healthy;
+        return sites.AreAllDown || (!hasDaemon && sites.IsRemoteSiteDown) ? Outdated : Healthy;
     }
 
     private static LocalReply Unavailable(string reason) => new(StatusCodes.Status503ServiceUnavailable, reason);

@@ -16,7 +16,7 @@ internal sealed record LocalReply(int Status, string Text)
     public static readonly LocalReply Forbidden = new(403, "this client is not allowed");
     public static readonly LocalReply NoRoute = new(404, "no route matches this host and path");
     public static readonly LocalReply BodyTimeout = new(408, "the request body timed out") { Closes = true };
-    public static readonly LocalReply ClientLeft = new(499, "the client closed the connection") { Closes = true };
+    public static readonly LocalReply ClientClosed = new(499, "the client closed the connection") { Closes = true };
     public static readonly LocalReply ConnectFailed = new(502, "cannot connect to a task");
     public static readonly LocalReply InvalidResponse = new(502, "the task sent no valid response");
     public static readonly LocalReply NoTask = new(503, "no task is ready");

@@ -73,7 +73,7 @@ internal sealed class ProxyServer : IAsyncDisposable
     {
         if (request.Config is { } config)
             _state.Apply(config);
-        _state.Health.Take(request.Contact);
+        _state.Health.SetContact(request.Contact);
         return _state.Report(request) with { Connections = _gateway.Count + _mesh.Count };
     }
 

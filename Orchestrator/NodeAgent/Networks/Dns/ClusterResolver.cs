@@ -15,87 +15,87 @@ internal static class ClusterResolver
     /// <summary>The maximum CNAME records in one response; more are treated as a loop.</summary>
     private const int MaxAliases = 8;
 
-    private const int MailType = 15;
+    private const int MxType = 15;
     private const int AnyType = 255;
 
     /// <param name="isStream">the query came over TCP, so the response is not limited to the UDP size</param>
-    internal static NamesDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isStream, Chance chance)
+    internal static DnsDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isStream, Randomness random)
     {
         var bytes = message.Span;
         if (bytes.Length < DnsQuery.HeaderBytes || DnsQuery.IsReply(bytes))
             return default;
         if (!DnsQuery.IsStandardQuery(bytes))
-            return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.NotDone), null);
+            return new DnsDecision(DnsReply.Fail(bytes, null, DnsReply.NotImp), null);
         if (DnsQuery.Parse(message) is not { } query)
-            return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.Malformed), null);
+            return new DnsDecision(DnsReply.Fail(bytes, null, DnsReply.FormErr), null);
 
-        var maxBytes = isStream ? ushort.MaxValue : query.Room;
+        var maxBytes = isStream ? ushort.MaxValue : query.MaxUdpReplyBytes;
         if (!query.IsInternet || query.Name.Length == 0)
             return Forward(origin, query);
         if (query.Type is DnsReply.PointerType or AnyType && ParseReverseName(query.Name) is { } address)
             return NameLookup.NameOf(origin, address) is { } owner && DnsReply.Of(owner, TaskTtl) is { } record
-                ? new NamesDecision(DnsReply.Answer(query, [record], maxBytes), null)
+                ? new DnsDecision(DnsReply.Answer(query, [record], maxBytes), null)
                 : Forward(origin, query);
-        return Resolve(origin, query, maxBytes, chance);
+        return Resolve(origin, query, maxBytes, random);
     }
 
     /// <summary>Follows the cluster's CNAME records, then answers or forwards the query for the last name.</summary>
-    private static NamesDecision Resolve(DnsOrigin origin, DnsQuery query, int maxBytes, Chance chance)
+    private static DnsDecision Resolve(DnsOrigin origin, DnsQuery query, int maxBytes, Randomness random)
     {
         var (name, chain) = (query.Name, ImmutableArray<DnsRecord>.Empty);
         var found = NameLookup.Find(origin, name);
         for (; found is { Alias.Length: > 0 }; found = NameLookup.Find(origin, name))
         {
-            if (chain.Length == MaxAliases || DnsReply.Of(found.Alias, TaskTtl, DnsReply.AliasType) is not { } next)
-                return Fail(query, DnsReply.Failed);
+            if (chain.Length == MaxAliases || DnsReply.Of(found.Alias, TaskTtl, DnsReply.CnameType) is not { } next)
+                return Fail(query, DnsReply.ServFail);
             (name, chain) = (found.Alias, chain.Add(next with { Owner = chain.LastOrDefault()?.Data }));
             if (query.Type is not (DnsReply.AddressType or DnsReply.Address6Type))
-                return new NamesDecision(DnsReply.Answer(query, chain, maxBytes), null);
+                return new DnsDecision(DnsReply.Answer(query, chain, maxBytes), null);
         }
 
         var isInZone = NameLookup.IsInZone(origin, name);
-        var records = found is null ? null : Records(found, query.Type, chance);
+        var records = found is null ? null : Records(found, query.Type, random);
         if (records is not null)
         {
             var owned = records.Select(record => record with { Owner = chain.LastOrDefault()?.Data });
-            return new NamesDecision(DnsReply.Answer(query, chain.Concat(owned), maxBytes), null);
+            return new DnsDecision(DnsReply.Answer(query, chain.Concat(owned), maxBytes), null);
         }
         // A name in the cluster's zone is never forwarded: it has no record of this type, or does not exist.
         if (isInZone && found is not null)
-            return new NamesDecision(DnsReply.Answer(query, chain, maxBytes), null);
+            return new DnsDecision(DnsReply.Answer(query, chain, maxBytes), null);
         if (isInZone)
-            return Fail(query, DnsReply.Unknown);
+            return Fail(query, DnsReply.NxDomain);
         var decision = Forward(origin, query);
-        if (chain.IsEmpty || decision.Elsewhere is null)
+        if (chain.IsEmpty || decision.Upstream is null)
             return decision;
         var alias = new DnsAlias(query, chain, maxBytes);
-        return new NamesDecision(null, alias.TargetQuery()) { Alias = alias };
+        return new DnsDecision(null, alias.TargetQuery()) { Alias = alias };
     }
 
     /// <summary>From an internal network, only servers that the client reaches itself may be queried.</summary>
-    private static NamesDecision Forward(DnsOrigin origin, DnsQuery query) =>
+    private static DnsDecision Forward(DnsOrigin origin, DnsQuery query) =>
         origin is { IsInternal: true, Namespace: null } ? Fail(query, DnsReply.Refused) : new(null, query);
 
-    private static NamesDecision Fail(DnsQuery query, int reason) =>
+    private static DnsDecision Fail(DnsQuery query, int reason) =>
         new(DnsReply.Fail(query.Message.Span, query, reason), null);
 
     /// <returns>null for a type that the cluster does not serve</returns>
-    private static IEnumerable<DnsRecord>? Records(FoundName found, int type, Chance chance)
+    private static IEnumerable<DnsRecord>? Records(FoundName found, int type, Randomness random)
     {
         if (type == DnsReply.ServiceType)
             return found.Endpoints?.Select(endpoint => DnsReply.Of(endpoint, TaskTtl)).OfType<DnsRecord>();
 
         // As in Docker, other types are forwarded: a host name may also be a public name, with TXT or CAA records.
         // The empty answer for MX makes a mail client use the name's address (RFC 5321, section 5.1).
-        if (type is not (DnsReply.AddressType or DnsReply.Address6Type or MailType or AnyType))
+        if (type is not (DnsReply.AddressType or DnsReply.Address6Type or MxType or AnyType))
             return null;
         var named = found.Addresses;
 
         // A service name can be removed, or be hidden by another with the same DNS name.
-        var seconds = named.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
+        var ttl = named.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
         var texts = (type is DnsReply.AddressType or AnyType ? named.V4 : [])
             .Concat(type is DnsReply.Address6Type or AnyType ? named.V6 : []);
-        return Shuffled([.. texts], chance).Select(text => DnsReply.Of(IPAddress.Parse(text), seconds));
+        return Shuffled([.. texts], random).Select(text => DnsReply.Of(IPAddress.Parse(text), ttl));
     }
 
     /// <summary>The address in <c>5.1.0.10.in-addr.arpa</c>, or in the 32 digits before <c>ip6.arpa</c>.</summary>
@@ -113,11 +113,11 @@ internal static class ClusterResolver
     }
 
     /// <summary>A lazy Fisher-Yates shuffle, so that each task comes first equally often.</summary>
-    private static IEnumerable<string> Shuffled(string[] texts, Chance chance)
+    private static IEnumerable<string> Shuffled(string[] texts, Randomness random)
     {
         for (var i = 0; i < texts.Length; i++)
         {
-            var other = i + (int)(chance.Next() * (texts.Length - i));
+            var other = i + (int)(random.Next() * (texts.Length - i));
             (texts[i], texts[other]) = (texts[other], texts[i]);
             yield return texts[i];
         }
@@ -126,9 +126,9 @@ internal static class ClusterResolver
 
 /// <summary>How to handle a DNS message. It is dropped if both values are null.</summary>
 /// <param name="Reply">the cluster's own response</param>
-/// <param name="Elsewhere">the query to forward upstream</param>
-internal readonly record struct NamesDecision(byte[]? Reply, DnsQuery? Elsewhere)
+/// <param name="Upstream">the query to forward upstream</param>
+internal readonly record struct DnsDecision(byte[]? Reply, DnsQuery? Upstream)
 {
-    /// <summary>Set if <see cref="Elsewhere"/> is about the target of a CNAME record.</summary>
+    /// <summary>Set if <see cref="Upstream"/> is about the target of a CNAME record.</summary>
     internal DnsAlias? Alias { get; init; }
 }

@@ -34,7 +34,7 @@ internal sealed class ContainerResolvers(
         if (Exists(sandbox))
             await programs.RunAsync(sandbox, ResolverRedirect.Command, rules, ct);
         else
-            work.Begin(InstallLaterAsync(endpoint, sandbox, rules, client is { IsGuest: true } ? GuestPoll : TaskPoll));
+            work.Track(InstallLaterAsync(endpoint, sandbox, rules, client is { IsGuest: true } ? GuestPoll : TaskPoll));
     }
 
     internal async Task LeaveAsync(string endpoint, CancellationToken ct)

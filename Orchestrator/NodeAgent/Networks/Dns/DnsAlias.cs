@@ -4,7 +4,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// A response whose CNAME records lead out of the cluster. C libraries do not follow them, so the response must also
 /// have the addresses of the last target. Pure.
 /// </summary>
-internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain, int Room)
+internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain, int MaxBytes)
 {
     private const int PointerBits = 0xc0;
 
@@ -20,12 +20,12 @@ internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain,
     /// <param name="upstream">the response to <see cref="TargetQuery"/></param>
     internal byte[] Complete(byte[] upstream)
     {
-        var reason = upstream[3] & DnsReply.RcodeMask;
-        if (reason is not (0 or DnsReply.Unknown))
-            return DnsReply.Fail(Query.Message.Span, Query, reason);
-        var reply = DnsReply.Answer(Query, Chain.Concat(Addresses(upstream)), Room);
+        var rcode = upstream[3] & DnsReply.RcodeMask;
+        if (rcode is not (0 or DnsReply.NxDomain))
+            return DnsReply.Fail(Query.Message.Span, Query, rcode);
+        var reply = DnsReply.Answer(Query, Chain.Concat(Addresses(upstream)), MaxBytes);
         reply[2] |= (byte)(upstream[2] & DnsReply.TruncatedBit);
-        reply[3] |= (byte)reason;
+        reply[3] |= (byte)rcode;
         return reply;
     }
 
@@ -36,13 +36,13 @@ internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain,
         for (var left = DnsQuery.Number(reply, 6); left > 0; left--)
         {
             at = NameEnd(reply, at);
-            if (at + DnsRecord.HeadBytes > reply.Length)
+            if (at + DnsRecord.HeaderBytes > reply.Length)
                 yield break;
-            var (type, start) = (DnsQuery.Number(reply, at), at + DnsRecord.HeadBytes);
-            var seconds = Math.Max((DnsQuery.Number(reply, at + 4) << 16) | DnsQuery.Number(reply, at + 6), 0);
+            var (type, start) = (DnsQuery.Number(reply, at), at + DnsRecord.HeaderBytes);
+            var ttl = Math.Max((DnsQuery.Number(reply, at + 4) << 16) | DnsQuery.Number(reply, at + 6), 0);
             at = start + DnsQuery.Number(reply, at + 8);
             if (at <= reply.Length && type == Query.Type && at - start == (type == DnsReply.AddressType ? 4 : 16))
-                yield return new DnsRecord(type, seconds, reply[start..at]) { Owner = Chain[^1].Data };
+                yield return new DnsRecord(type, ttl, reply[start..at]) { Owner = Chain[^1].Data };
         }
     }
 

@@ -10,16 +10,16 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Sends queries to upstream servers.</summary>
 /// <param name="servers">the host's name servers</param>
-internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> servers, Chance chance, TimeProvider time)
+internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> servers, Randomness random, TimeProvider time)
 {
     private const int MaxReplyBytes = 4096;
     private const int MaxAttempts = 3;
 
     /// <summary>The time that each server has to respond, as in Docker. C libraries wait five seconds.</summary>
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+    internal static readonly TimeSpan ServerTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>The delay before the next server is queried too. A late reply from an earlier one is valid.</summary>
-    internal static readonly TimeSpan Turn = TimeSpan.FromSeconds(0.7);
+    internal static readonly TimeSpan StaggerDelay = TimeSpan.FromSeconds(0.7);
 
     /// <summary>The engine tries three servers, for four seconds each.</summary>
     private static readonly TimeSpan EngineTimeout = TimeSpan.FromSeconds(12);
@@ -35,7 +35,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
 
     /// <summary>Queries the host's servers, from the host's network: they may be on its loopback.</summary>
     /// <returns>the upstream reply, with the client's ID and question restored</returns>
-    internal Task<byte[]> AskAsync(DnsQuery query, bool isStream, CancellationToken ct)
+    internal Task<byte[]> QueryAsync(DnsQuery query, bool isStream, CancellationToken ct)
     {
         var best = _best is { } last && time.GetElapsedTime(last.Since) < PreferenceLifetime ? last.Server : null;
         return QueryStaggeredAsync(
@@ -43,26 +43,26 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
 
         async Task<byte[]?> QueryOneAsync(IPEndPoint server, CancellationToken token)
         {
-            var reply = await ExchangeAsync(server, space: "", query, isStream, token);
+            var reply = await ExchangeAsync(server, netns: "", query, isStream, token);
             if (reply is not null && !server.Equals(best))
                 _best = new Preference(server, time.GetTimestamp());
             return reply;
         }
     }
 
-    /// <param name="space">network namespace from which IPv4 servers are queried; empty: the host's</param>
-    internal Task<byte[]> AskAsync(
-        ImmutableArray<IPEndPoint> given, string space, DnsQuery query, bool isStream, CancellationToken ct) =>
-        QueryStaggeredAsync(given, query, (server, token) => ExchangeAsync(server, space, query, isStream, token), ct);
+    /// <param name="netns">network namespace from which IPv4 servers are queried; empty: the host's</param>
+    internal Task<byte[]> QueryAsync(
+        ImmutableArray<IPEndPoint> upstreams, string netns, DnsQuery query, bool isStream, CancellationToken ct) =>
+        QueryStaggeredAsync(upstreams, query, (server, token) => ExchangeAsync(server, netns, query, isStream, token), ct);
 
     /// <summary>Queries the engine's resolver in a container's network namespace.</summary>
     /// <returns>null if the resolver does not respond</returns>
-    internal async Task<byte[]?> QueryEngineAsync(string space, DnsQuery query, bool isStream, CancellationToken ct)
+    internal async Task<byte[]?> QueryEngineAsync(string netns, DnsQuery query, bool isStream, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(EngineTimeout, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var engine = new IPEndPoint(ResolverRedirect.Address, DnsServers.Port);
-        return await ExchangeAsync(engine, space, query, isStream, end.Token);
+        return await ExchangeAsync(engine, netns, query, isStream, end.Token);
     }
 
     /// <summary>Detects a forwarding loop: whether this forwarder sent the query itself.</summary>
@@ -76,8 +76,8 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         ImmutableArray<IPEndPoint> candidates, DnsQuery query, Func<IPEndPoint, CancellationToken, Task<byte[]?>> send,
         CancellationToken ct)
     {
-        var lastServerStart = Turn * (Math.Clamp(candidates.Length, 1, MaxAttempts) - 1);
-        using var timer = new CancellationTokenSource(lastServerStart + Patience, time);
+        var lastServerStart = StaggerDelay * (Math.Clamp(candidates.Length, 1, MaxAttempts) - 1);
+        using var timer = new CancellationTokenSource(lastServerStart + ServerTimeout, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var pending = new List<Task<byte[]?>>();
         byte[]? lastReply = null;
@@ -89,7 +89,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             pending.Add(send(server, end.Token));
 
             // After the last attempt, all pending queries get the remaining time.
-            var delay = Task.Delay(attempt + 1 < order.Length ? Turn : Patience, time, end.Token);
+            var delay = Task.Delay(attempt + 1 < order.Length ? StaggerDelay : ServerTimeout, time, end.Token);
             while (pending.Count > 0 && await Task.WhenAny([.. pending, delay]) is Task<byte[]?> finished)
             {
                 pending.Remove(finished);
@@ -102,24 +102,24 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             }
         }
         await Task.WhenAll(pending);
-        return lastReply ?? DnsReply.Fail(query.Message.Span, query, DnsReply.Failed);
+        return lastReply ?? DnsReply.Fail(query.Message.Span, query, DnsReply.ServFail);
     }
 
     /// <returns>null if the server does not respond</returns>
     private async Task<byte[]?> ExchangeAsync(
-        IPEndPoint server, string space, DnsQuery query, bool isStream, CancellationToken ct)
+        IPEndPoint server, string netns, DnsQuery query, bool isStream, CancellationToken ct)
     {
         var message = query.Message.ToArray();
-        BinaryPrimitives.WriteUInt16BigEndian(message, (ushort)(chance.Next() * (ushort.MaxValue + 1)));
+        BinaryPrimitives.WriteUInt16BigEndian(message, (ushort)(random.Next() * (ushort.MaxValue + 1)));
         var key = (DnsQuery.Number(message, 0), query.Name);
-        var isFromClientNetns = space.Length > 0 && server.AddressFamily == AddressFamily.InterNetwork;
+        var isFromClientNetns = netns.Length > 0 && server.AddressFamily == AddressFamily.InterNetwork;
         if (isFromClientNetns)
             _sent[key] = true;
         try
         {
             var type = isStream ? SocketType.Stream : SocketType.Dgram;
             using var socket = isFromClientNetns
-                ? NamespaceThread.OpenSocket(space, type)
+                ? NamespaceThread.OpenSocket(netns, type)
                 : new Socket(server.AddressFamily, type, isStream ? ProtocolType.Tcp : ProtocolType.Udp);
             if (server.Address.Equals(ResolverRedirect.Address))
                 socket.Bind(new IPEndPoint(ResolverRedirect.Address, 0));
@@ -168,7 +168,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         && answered.End == query.End && answered.Type == query.Type
         && Ascii.EqualsIgnoreCase(answered.Question[..^4], query.Question[..^4]);
 
-    private static bool IsConclusive(byte[] reply) => (reply[3] & DnsReply.RcodeMask) is 0 or DnsReply.Unknown;
+    private static bool IsConclusive(byte[] reply) => (reply[3] & DnsReply.RcodeMask) is 0 or DnsReply.NxDomain;
 
     private sealed record Preference(IPEndPoint Server, long Since);
 }

@@ -15,13 +15,13 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
     internal static DnsOrigin Of(DnsTable table, IPAddress sender, Func<IPAddress, ClientNamespace?> namespaceOf)
     {
         var client = table.Clients.GetValueOrDefault(sender.ToString());
-        var space = client is null ? null : namespaceOf(sender);
+        var netns = client is null ? null : namespaceOf(sender);
 
         // A standalone container (guest) joins each network separately: only its namespace links its addresses.
-        var networks = client is { IsGuest: true } && space is not null
-            ? space.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
+        var networks = client is { IsGuest: true } && netns is not null
+            ? netns.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
             : NetworksOf(sender);
-        return new DnsOrigin([.. networks], client, space)
+        return new DnsOrigin([.. networks], client, netns)
         {
             Caller = table.Callers.GetValueOrDefault(sender.ToString()),
         };

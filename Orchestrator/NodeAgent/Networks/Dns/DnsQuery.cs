@@ -32,9 +32,9 @@ internal sealed record DnsQuery
     internal required bool IsInternet { get; init; }
 
     /// <summary>The query uses EDNS (RFC 6891), so the reply must too.</summary>
-    internal required bool IsExtended { get; init; }
+    internal required bool HasEdns { get; init; }
 
-    internal required int Room { get; init; }
+    internal required int MaxUdpReplyBytes { get; init; }
 
     internal ReadOnlySpan<byte> Question => Message.Span[HeaderBytes..End];
 
@@ -47,7 +47,7 @@ internal sealed record DnsQuery
         if (NameEnd(bytes, HeaderBytes) is not { } end || bytes.Length < end + 4)
             return null;
 
-        var size = ExtendedSize(bytes, end + 4);
+        var size = EdnsSize(bytes, end + 4);
         return new DnsQuery
         {
             Message = message,
@@ -55,8 +55,8 @@ internal sealed record DnsQuery
             Name = Text(bytes[HeaderBytes..end]),
             Type = Number(bytes, end),
             IsInternet = Number(bytes, end + 2) == 1,
-            IsExtended = size is not null,
-            Room = Math.Clamp(size ?? MinUdpSize, MinUdpSize, MaxUdpSize),
+            HasEdns = size is not null,
+            MaxUdpReplyBytes = Math.Clamp(size ?? MinUdpSize, MinUdpSize, MaxUdpSize),
         };
     }
 
@@ -66,7 +66,7 @@ internal sealed record DnsQuery
     internal static bool IsStandardQuery(ReadOnlySpan<byte> header) => (header[2] & 0x78) == 0;
 
     /// <returns>the client's EDNS UDP payload size; null if it sends none</returns>
-    private static int? ExtendedSize(ReadOnlySpan<byte> bytes, int at)
+    private static int? EdnsSize(ReadOnlySpan<byte> bytes, int at)
     {
         for (var left = Number(bytes, 6) + Number(bytes, 8) + Number(bytes, 10); left > 0; left--)
         {

@@ -7,10 +7,10 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <summary>Builds DNS replies (RFC 1035).</summary>
 internal static class DnsReply
 {
-    internal const int Malformed = 1;
-    internal const int Failed = 2;
-    internal const int Unknown = 3;
-    internal const int NotDone = 4;
+    internal const int FormErr = 1;
+    internal const int ServFail = 2;
+    internal const int NxDomain = 3;
+    internal const int NotImp = 4;
     internal const int Refused = 5;
 
     /// <summary>The RCODE mask for the header's fourth byte.</summary>
@@ -20,7 +20,7 @@ internal static class DnsReply
     internal const byte TruncatedBit = 0x02;
 
     internal const int AddressType = 1;
-    internal const int AliasType = 5;
+    internal const int CnameType = 5;
     internal const int PointerType = 12;
     internal const int Address6Type = 28;
     internal const int ServiceType = 33;
@@ -40,41 +40,41 @@ internal static class DnsReply
     private static ReadOnlySpan<byte> OptRecord => [0, 0, 41, 0x04, 0xd0, 0, 0, 0, 0, 0, 0];
 
     /// <summary>Includes as many records as fit. A truncated reply has the TC bit, for a retry over TCP.</summary>
-    internal static byte[] Answer(DnsQuery query, IEnumerable<DnsRecord> records, int room)
+    internal static byte[] Answer(DnsQuery query, IEnumerable<DnsRecord> records, int maxBytes)
     {
-        var extension = query.IsExtended ? OptRecord : [];
+        var extension = query.HasEdns ? OptRecord : [];
         var reply = new List<byte>(query.Message.Span[..query.End].ToArray());
         var (count, flags) = (0, IsReply | IsAuthority | RecursionAvailable);
         foreach (var record in records)
         {
             var owner = record.Owner ?? [NamePointer >> 8, NamePointer & 0xff];
-            if (reply.Count + owner.Length + DnsRecord.HeadBytes + record.Data.Length + extension.Length > room)
+            if (reply.Count + owner.Length + DnsRecord.HeaderBytes + record.Data.Length + extension.Length > maxBytes)
             {
                 flags |= IsTruncated;
                 break;
             }
             reply.AddRange(owner);
-            Add(reply, record.Type, InternetClass, record.Seconds >> 16, record.Seconds & 0xffff);
+            Add(reply, record.Type, InternetClass, record.Ttl >> 16, record.Ttl & 0xffff);
             Add(reply, record.Data.Length);
             reply.AddRange(record.Data);
             count++;
         }
         reply.AddRange(extension);
-        return Headed([.. reply], flags, count, query.IsExtended ? 1 : 0);
+        return WithHeader([.. reply], flags, count, query.HasEdns ? 1 : 0);
     }
 
     /// <summary>An error reply with the given RCODE and no records.</summary>
-    internal static byte[] Fail(ReadOnlySpan<byte> message, DnsQuery? query, int reason) =>
-        Headed(message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | RecursionAvailable | reason, 0, 0);
+    internal static byte[] Fail(ReadOnlySpan<byte> message, DnsQuery? query, int rcode) =>
+        WithHeader(message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | RecursionAvailable | rcode, 0, 0);
 
     /// <summary>An A or AAAA record.</summary>
-    internal static DnsRecord Of(IPAddress address, int seconds) =>
+    internal static DnsRecord Of(IPAddress address, int ttl) =>
         address.GetAddressBytes() is { Length: 4 } four
-            ? new DnsRecord(AddressType, seconds, four)
-            : new DnsRecord(Address6Type, seconds, address.GetAddressBytes());
+            ? new DnsRecord(AddressType, ttl, four)
+            : new DnsRecord(Address6Type, ttl, address.GetAddressBytes());
 
     /// <returns>null when no record can hold the name</returns>
-    internal static DnsRecord? Of(string name, int seconds, int type = PointerType)
+    internal static DnsRecord? Of(string name, int ttl, int type = PointerType)
     {
         var data = new List<byte>();
         foreach (var label in name.Split('.').Select(Encoding.UTF8.GetBytes))
@@ -85,17 +85,17 @@ internal static class DnsReply
             data.AddRange(label);
         }
         data.Add(0);
-        return data.Count > byte.MaxValue ? null : new DnsRecord(type, seconds, [.. data]);
+        return data.Count > byte.MaxValue ? null : new DnsRecord(type, ttl, [.. data]);
     }
 
     /// <summary>An SRV record with priority 0 and weight 1.</summary>
     /// <returns>null when no record can hold the name</returns>
-    internal static DnsRecord? Of(DnsEndPoint endpoint, int seconds) =>
-        Of(endpoint.Host, seconds, ServiceType) is { } target
+    internal static DnsRecord? Of(DnsEndPoint endpoint, int ttl) =>
+        Of(endpoint.Host, ttl, ServiceType) is { } target
             ? target with { Data = [0, 0, 0, 1, (byte)(endpoint.Port >> 8), (byte)endpoint.Port, .. target.Data] }
             : null;
 
-    private static byte[] Headed(byte[] reply, int flags, int answers, int additions)
+    private static byte[] WithHeader(byte[] reply, int flags, int answers, int additions)
     {
         var queryFlags = DnsQuery.Number(reply, 2);
         Write(2, flags | (queryFlags & (0x7800 | RecursionDesired)));
@@ -118,10 +118,10 @@ internal static class DnsReply
     }
 }
 
-internal sealed record DnsRecord(int Type, int Seconds, byte[] Data)
+internal sealed record DnsRecord(int Type, int Ttl, byte[] Data)
 {
     /// <summary>Type, class, TTL and data length.</summary>
-    internal const int HeadBytes = 10;
+    internal const int HeaderBytes = 10;
 
     /// <summary>The encoded owner name; null for the name in the question.</summary>
     internal byte[]? Owner { get; init; }

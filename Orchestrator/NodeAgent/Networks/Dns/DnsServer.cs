@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>The tasks' DNS server: resolves cluster names, and forwards other queries upstream.</summary>
 internal sealed class DnsServer(
-    Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork work, Chance chance, TimeProvider time)
+    Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork work, Randomness random, TimeProvider time)
 {
     private const int MaxQueryBytes = 4096;
 
@@ -41,11 +41,11 @@ internal sealed class DnsServer(
             var client = (IPEndPoint)received.RemoteEndPoint;
             var message = buffer[..received.ReceivedBytes];
             var origin = originOf(client.Address);
-            var decision = ClusterResolver.Decide(origin, message, isStream: false, chance);
+            var decision = ClusterResolver.Decide(origin, message, isStream: false, random);
             if (decision.Reply is { } reply)
-                work.Begin(SendAsync(socket, client, reply));
-            else if (decision.Elsewhere is not null)
-                Begin(client.Address, () => ForwardAsync(socket, client, origin, decision));
+                work.Track(SendAsync(socket, client, reply));
+            else if (decision.Upstream is not null)
+                TryStart(client.Address, () => ForwardAsync(socket, client, origin, decision));
         }
     }
 
@@ -66,7 +66,7 @@ internal sealed class DnsServer(
         void Handle(Socket connection)
         {
             if (connection.RemoteEndPoint is not IPEndPoint client
-                || !Begin(client.Address, () => ServeAsync(connection, client.Address, ct)))
+                || !TryStart(client.Address, () => ServeAsync(connection, client.Address, ct)))
                 connection.Dispose();
         }
     }
@@ -80,8 +80,8 @@ internal sealed class DnsServer(
                 if (await DnsStream.ReadAsync(connection, idle.Token) is not { } message)
                     return;
                 var origin = originOf(client);
-                var decision = ClusterResolver.Decide(origin, message, isStream: true, chance);
-                var reply = decision.Elsewhere is not null
+                var decision = ClusterResolver.Decide(origin, message, isStream: true, random);
+                var reply = decision.Upstream is not null
                     ? await QueryUpstreamAsync(origin, decision, isStream: true)
                     : decision.Reply;
                 if (reply is null)
@@ -92,12 +92,12 @@ internal sealed class DnsServer(
             while (!ct.IsCancellationRequested);
     }
 
-    private async Task ForwardAsync(Socket socket, IPEndPoint client, DnsOrigin origin, NamesDecision decision) =>
+    private async Task ForwardAsync(Socket socket, IPEndPoint client, DnsOrigin origin, DnsDecision decision) =>
         await SendAsync(socket, client, await QueryUpstreamAsync(origin, decision, isStream: false));
 
-    private async Task<byte[]> QueryUpstreamAsync(DnsOrigin origin, NamesDecision decision, bool isStream)
+    private async Task<byte[]> QueryUpstreamAsync(DnsOrigin origin, DnsDecision decision, bool isStream)
     {
-        var reply = await upstreams.AskAsync(origin, decision.Elsewhere!, isStream, CancellationToken.None);
+        var reply = await upstreams.QueryAsync(origin, decision.Upstream!, isStream, CancellationToken.None);
         return decision.Alias?.Complete(reply) ?? reply;
     }
 
@@ -105,7 +105,7 @@ internal sealed class DnsServer(
         await socket.SendToAsync(reply, SocketFlags.None, client);
 
     /// <returns>false if the client has too many requests in flight</returns>
-    private bool Begin(IPAddress client, Func<Task> answer)
+    private bool TryStart(IPAddress client, Func<Task> serve)
     {
         lock (_lock)
         {
@@ -114,14 +114,14 @@ internal sealed class DnsServer(
                 return false;
             _open[client] = open + 1;
         }
-        work.Begin(RunAndReleaseAsync());
+        work.Track(RunAndReleaseAsync());
         return true;
 
         async Task RunAndReleaseAsync()
         {
             try
             {
-                await answer();
+                await serve();
             }
             finally
             {

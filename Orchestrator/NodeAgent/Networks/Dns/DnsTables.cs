@@ -11,7 +11,7 @@ internal static class DnsTables
     internal static DnsTable Of(
         NetworkView view, IEnumerable<RoutedNetwork> networks, IEnumerable<TaskNetworks> joining)
     {
-        var local = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
+        var local = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
         var table = new DnsTable();
         var shared = new SharedNetworkNames(table, view);
         var backends = view.Names.IsEmpty ? null : new NameBackends(view);
@@ -29,7 +29,7 @@ internal static class DnsTables
 
         // Version 0.2 managers do not send these settings.
         var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
-            task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.ForeignDriver.Length > 0),
+            task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
             task.IsGuest));
         var ownServices = new OwnServices(view, local);
         foreach (var task in joining)
@@ -44,8 +44,8 @@ internal static class DnsTables
         {
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
             AddClient(
-                task.Addresses, stack, task.Namespace, task.IsGuest,
-                prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsGuest));
+                task.Addresses, stack, task.Namespace, task.IsStandalone,
+                prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
             SetCaller(table, task.Addresses, new(backends is null ? "" : stack, SelfOf(task, local), own));
         }
@@ -123,7 +123,7 @@ internal static class DnsTables
     private static void AddTaskNames(
         Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
     {
-        foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsGuest).OrderBy(pair => Rank(pair.Task)))
+        foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsStandalone).OrderBy(pair => Rank(pair.Task)))
         {
             var named = Named([address], network, isTask: true) with { Hostname = HostnameOf(task) };
             names.TryAdd(task.Name.ToLowerInvariant(), named);
@@ -144,7 +144,7 @@ internal static class DnsTables
             {
                 var own = byService[service.Id]
                     .Where(pair => pair.Task.Serves || pair.Task.Id == service.Starting
-                        || (service.PublishesNotReady && pair.Task.IsWanted))
+                        || (service.PublishesNotReady && pair.Task.IsDesired))
                     .Select(pair => pair.Address).ToArray();
                 var isVirtual = endpoint.Address.Length > 0;
                 var isIdle = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
@@ -174,7 +174,7 @@ internal static class DnsTables
     private static void AddHostNames(
         Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
     {
-        var hosts = tasks.Where(pair => !pair.Task.IsGuest)
+        var hosts = tasks.Where(pair => !pair.Task.IsStandalone)
             .SelectMany(pair => pair.Task.Aliases, (pair, alias) => (Alias: alias, Owner: pair))
             .GroupBy(host => host.Alias.ToLowerInvariant(), host => host.Owner);
         foreach (var host in hosts)
@@ -188,7 +188,7 @@ internal static class DnsTables
     private static void AddGuestNames(
         Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
     {
-        foreach (var (guest, address) in tasks.Where(pair => pair.Task is { IsGuest: true, Name.Length: > 0 }))
+        foreach (var (guest, address) in tasks.Where(pair => pair.Task is { IsStandalone: true, Name.Length: > 0 }))
         {
             Merge(names, guest.Name.ToLowerInvariant(), Named([address], network, isTask: true));
             foreach (var alias in guest.Aliases)
@@ -211,7 +211,7 @@ internal static class DnsTables
             : null;
 
     /// <summary>Among tasks with the same name, such as a task and its replacement, the lowest rank wins.</summary>
-    internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsWanted ? 1 : 2;
+    internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsDesired ? 1 : 2;
 
     internal static NamedAddresses Named(
         IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>

@@ -4,7 +4,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// A task may bind or dial its service's name before it is ready, as a container does under Docker Compose. The name
 /// resolves to the task itself if it is the only replica, and to the starting replicas while none is ready. Pure.
 /// </summary>
-internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, RoutedNetwork> carried)
+internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, RoutedNetwork> networks)
 {
     /// <summary>Keeps the table small while a large service starts.</summary>
     private const int MaxPeers = 16;
@@ -17,11 +17,11 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
         if (view.Services.GetValueOrDefault(id?.Value ?? "") is not { } service
             || (!service.IsSingle && (service.PublishesNotReady || _tasks[service.Id].Any(task => task.Serves))))
             return null;
-        var peers = _tasks[service.Id].Where(task => task.IsWanted).Take(service.IsSingle ? 0 : MaxPeers)
+        var peers = _tasks[service.Id].Where(task => task.IsDesired).Take(service.IsSingle ? 0 : MaxPeers)
             .SelectMany(task => task.Addresses);
         var addresses = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
         foreach (var group in own.UnionBy(peers, address => address.Address).GroupBy(address => address.Network))
-            if (carried.TryGetValue(group.Key, out var network))
+            if (networks.TryGetValue(group.Key, out var network))
                 addresses.TryAdd(network.Name.ToLowerInvariant(), DnsTables.Named(group, network));
         return new DnsOwnService(service.Id.Value, addresses);
     }

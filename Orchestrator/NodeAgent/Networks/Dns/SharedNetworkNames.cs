@@ -10,42 +10,42 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
     internal const string Domain = "swarmnet.internal";
 
     private readonly Dictionary<(NetworkId, string), int> _numbers = [];
-    private readonly Dictionary<(NetworkId, string), Dictionary<string, NamedAddresses>> _plain = [];
+    private readonly Dictionary<(NetworkId, string), Dictionary<string, NamedAddresses>> _unqualified = [];
 
     /// <summary>The names that every client on the network may use. Call it before <see cref="NumberOf"/>.</summary>
     public Dictionary<string, NamedAddresses> QualifiedOn(RoutedNetwork network)
     {
         var services = view.Services.Values.ToLookup(service => service.Namespace);
-        var tasks = view.Tasks.Values.ToLookup(task => task.IsGuest ? network.Namespace : task.Namespace);
+        var tasks = view.Tasks.Values.ToLookup(task => task.IsStandalone ? network.Namespace : task.Namespace);
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
-        foreach (var space in services.Select(group => group.Key).Union(tasks.Select(group => group.Key)))
+        foreach (var ns in services.Select(group => group.Key).Union(tasks.Select(group => group.Key)))
         {
-            var local = _plain[(network.Id, space)] = DnsTables.NamesOn(network, services[space], tasks[space]);
+            var local = _unqualified[(network.Id, ns)] = DnsTables.NamesOn(network, services[ns], tasks[ns]);
             foreach (var (name, addresses) in local)
-                names[$"{name}{SuffixOf(space)}"] = addresses;
+                names[$"{name}{SuffixOf(ns)}"] = addresses;
         }
         return names;
     }
 
     /// <summary>The key of the client's network in the table. The per-namespace views have negative keys.</summary>
-    /// <param name="space">the client's namespace; null until the managers report it: no unqualified names then</param>
-    public int NumberOf(RoutedNetwork network, string? space)
+    /// <param name="ns">the client's namespace; null until the managers report it: no unqualified names then</param>
+    public int NumberOf(RoutedNetwork network, string? ns)
     {
-        if (!network.IsShared || space is null)
+        if (!network.IsShared || ns is null)
             return network.Number;
-        if (_numbers.TryGetValue((network.Id, space), out var number))
+        if (_numbers.TryGetValue((network.Id, ns), out var number))
             return number;
-        var (common, names) = (table.Networks[network.Number], _plain.GetValueOrDefault((network.Id, space)) ?? []);
-        var suffix = SuffixOf(space);
+        var (common, names) = (table.Networks[network.Number], _unqualified.GetValueOrDefault((network.Id, ns)) ?? []);
+        var suffix = SuffixOf(ns);
         // Reverse lookups return the unqualified names of the client's own namespace.
         foreach (var (name, addresses) in common.Names)
             names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
                 ? addresses with { IsTask = false }
                 : addresses;
-        number = _numbers[(network.Id, space)] = -1 - _numbers.Count;
-        table.Networks[number] = common with { Names = names, Namespace = Namespaces.FromStored(space) };
+        number = _numbers[(network.Id, ns)] = -1 - _numbers.Count;
+        table.Networks[number] = common with { Names = names, Namespace = Namespaces.FromStored(ns) };
         return number;
     }
 
-    private static string SuffixOf(string space) => $".{Namespaces.FromStored(space)}.{Domain}";
+    private static string SuffixOf(string ns) => $".{Namespaces.FromStored(ns)}.{Domain}";
 }

@@ -25,11 +25,11 @@ internal sealed class PluginCalls(
     private const int MinIdLength = 12;
 
     /// <returns>null for an unknown call</returns>
-    internal async Task<string?> AnswerAsync(PluginRequest request, CancellationToken ct)
+    internal async Task<string?> RespondAsync(PluginRequest request, CancellationToken ct)
     {
         try
         {
-            return (await DecideAsync(request, ct))?.ToJsonString();
+            return (await DispatchAsync(request, ct))?.ToJsonString();
         }
         catch (PluginException e)
         {
@@ -52,7 +52,7 @@ internal sealed class PluginCalls(
         }
     }
 
-    private async Task<JsonObject?> DecideAsync(PluginRequest request, CancellationToken ct)
+    private async Task<JsonObject?> DispatchAsync(PluginRequest request, CancellationToken ct)
     {
         switch (request.Path)
         {
@@ -131,7 +131,7 @@ internal sealed class PluginCalls(
         if (await connector.FindAsync(endpoint, ct) is not { } attachment)
             throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
         var origin = DnsOrigin.Of(names.Current, attachment.Address, _ => null);
-        if (attachment.IsGate && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
+        if (attachment.HasDefaultRoute && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
             await resolvers.JoinAsync(endpoint, sandbox, attachment, origin.Client, ct);
 
         List<JsonNode> routes =
@@ -159,7 +159,7 @@ internal sealed class PluginCalls(
         // keeps the container's bridge for that, or adds docker_gwbridge, as it does in Swarm mode.
         if (origin.Client is { IsGuest: true })
             response["DisableGatewayService"] = origin.IsInternal;
-        else if (!attachment.IsGate)
+        else if (!attachment.HasDefaultRoute)
             response["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own
         else
         {

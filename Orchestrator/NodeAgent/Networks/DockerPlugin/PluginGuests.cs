@@ -16,7 +16,7 @@ namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 public sealed record GuestQuestion(string Join = "", string Leave = "", string Network = "")
 {
     /// <summary>The maximum length of a request or response, in bytes.</summary>
-    public const int LongestLine = 64 * 1024;
+    public const int MaxLineBytes = 64 * 1024;
 }
 
 /// <param name="Attachment">text of an <see cref="Attachment"/></param>
@@ -63,7 +63,7 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
     }
 
     /// <summary>Failures are ignored: a daemon that was down reconciles the endpoints when it starts.</summary>
-    internal void Leave(string endpoint) => work.Begin(LeaveAsync(endpoint));
+    internal void Leave(string endpoint) => work.Track(LeaveAsync(endpoint));
 
     private async Task LeaveAsync(string endpoint)
     {

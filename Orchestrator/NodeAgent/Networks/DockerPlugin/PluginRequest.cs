@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
 {
     /// <summary>The size limit of a whole request. Real ones have a few hundred bytes.</summary>
-    internal const int MostBytes = 1 << 20;
+    internal const int MaxBytes = 1 << 20;
 
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
@@ -17,7 +17,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
     /// <exception cref="FormatException">the request is malformed</exception>
     internal static PluginRequest? Parse(ReadOnlySpan<byte> received)
     {
-        if (received.Length > MostBytes)
+        if (received.Length > MaxBytes)
             throw new FormatException("the request is too long");
         var end = received.IndexOf("\r\n\r\n"u8);
         if (end < 0)
@@ -41,7 +41,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
 
     private static byte[]? ReadFixedBody(ReadOnlySpan<byte> rest, string length)
     {
-        if (!int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > MostBytes)
+        if (!int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > MaxBytes)
             throw new FormatException($"the content length {length} is not valid");
         return rest.Length < count ? null : rest[..count].ToArray();
     }
@@ -51,7 +51,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
         var body = new List<byte>();
         while (TakeLine(ref rest) is { } size)
         {
-            if (!Utf8Parser.TryParse(size, out int count, out var used, 'x') || count < 0 || count > MostBytes
+            if (!Utf8Parser.TryParse(size, out int count, out var used, 'x') || count < 0 || count > MaxBytes
                 || (used < size.Length && size[used] is not ((byte)';' or (byte)' ')))
                 throw new FormatException("the length of a chunk is not valid");
             if (count == 0)

@@ -19,12 +19,12 @@ internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvi
         try
         {
             while (true)
-                work.Begin(ServeAsync(await listener.AcceptAsync(ct)));
+                work.Track(ServeAsync(await listener.AcceptAsync(ct)));
         }
         catch (OperationCanceledException)
         {
             while (listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
-                work.Begin(ServeAsync(await listener.AcceptAsync(CancellationToken.None)));
+                work.Track(ServeAsync(await listener.AcceptAsync(CancellationToken.None)));
         }
     }
 
@@ -33,16 +33,16 @@ internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvi
     {
         using var timer = new CancellationTokenSource(RequestTimeout, time);
         using (connection)
-            await connection.SendAsync(await AnswerAsync(connection, timer.Token), timer.Token);
+            await connection.SendAsync(await RespondAsync(connection, timer.Token), timer.Token);
     }
 
-    private async Task<byte[]> AnswerAsync(Socket connection, CancellationToken ct)
+    private async Task<byte[]> RespondAsync(Socket connection, CancellationToken ct)
     {
         try
         {
             if (await ReceiveAsync(connection, ct) is not { } request)
                 return [];
-            return await calls.AnswerAsync(request, ct) is { } json
+            return await calls.RespondAsync(request, ct) is { } json
                 ? Response("200 OK", json)
                 : Response("404 Not Found", "{\"Err\":\"this driver does not support this call\"}");
         }

@@ -24,7 +24,7 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
         var (ports, exceptions) = (UdpOf(published), UdpOf(excepted));
         if (ports.SetEquals(_published) && exceptions.SetEquals(_excepted) && (!rulesWereLost || ports.Count == 0))
             return;
-        var own = HostDevice.Read(await programs.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
+        var hostAddresses = HostDevice.Read(await programs.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
             .SelectMany(device => device.Addresses).ToHashSet();
         var table = new Conntrack(programs, settings.HostNetns);
         foreach (var family in Conntrack.Families(settings.HasIpv6))
@@ -40,7 +40,7 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
             var port = new LocalPortKey(PortProtocol.Udp, flow.Destination, flow.Port);
             var isPublished =
                 ports.Contains(port) || (ports.Contains(port with { Address = null }) && !exceptions.Contains(port));
-            return flow.IsUdp && (own.Contains(flow.Destination) || IPAddress.IsLoopback(flow.Destination))
+            return flow.IsUdp && (hostAddresses.Contains(flow.Destination) || IPAddress.IsLoopback(flow.Destination))
                 && isPublished != OverlayAddresses.IsEntry(flow.Server);
         }
     }

@@ -24,7 +24,7 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress?
     internal required ImmutableArray<IPAddress> Addresses { get; init; }
 
     /// <summary>Pairs each router address with the task address that it forwards to.</summary>
-    internal IEnumerable<(IPAddress Entry, IPAddress Target)> Ways()
+    internal IEnumerable<(IPAddress Entry, IPAddress Target)> Mappings()
     {
         foreach (var entry in new[] { Entry4, Entry6 }.OfType<IPAddress>())
             if (Addresses.FirstOrDefault(address => address.AddressFamily == entry.AddressFamily) is { } target)
@@ -34,11 +34,11 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress?
 
 /// <summary>All host ports that are forwarded to local tasks.</summary>
 /// <param name="Entries">the router address for each bound host address; NAT loses the original destination</param>
-/// <param name="Unfit">the ports for which no router address was left</param>
+/// <param name="Unmapped">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,
     ImmutableDictionary<IPAddress, IPAddress> Entries,
-    ImmutableArray<LocalPortKey> Unfit)
+    ImmutableArray<LocalPortKey> Unmapped)
 {
     internal static LocalPortPlan Empty { get; } = new([], ImmutableDictionary<IPAddress, IPAddress>.Empty, []);
 

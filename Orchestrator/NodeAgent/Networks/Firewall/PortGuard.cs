@@ -34,13 +34,13 @@ internal sealed class PortGuard(string netns) : IDisposable
         port is { Number: Dns, Address: null } ? Resolvers.Select(address => port with { Address = address }) : [];
 
     /// <summary>Reserves the given ports, and releases all others.</summary>
-    /// <param name="look">discard the cache of port holders</param>
+    /// <param name="refresh">discard the cache of port holders</param>
     /// <returns>the ports that host programs hold, on all or on specific addresses, with the program's name</returns>
-    internal IReadOnlyDictionary<LocalPortKey, string> Keep(IReadOnlyCollection<LocalPortKey> wanted, bool look)
+    internal IReadOnlyDictionary<LocalPortKey, string> Reserve(IReadOnlyCollection<LocalPortKey> wanted, bool refresh)
     {
-        if (look)
+        if (refresh)
             _taken = [];
-        foreach (var port in _reserved.Keys.Except(wanted.Where(port => !look || port.Number != Dns)).ToArray())
+        foreach (var port in _reserved.Keys.Except(wanted.Where(port => !refresh || port.Number != Dns)).ToArray())
             if (_reserved.Remove(port, out var socket))
                 socket?.Dispose();
         var missing = wanted.Where(port => !_reserved.ContainsKey(port)).Distinct().ToArray();
@@ -57,7 +57,7 @@ internal sealed class PortGuard(string netns) : IDisposable
             .ToDictionary(holder => holder.Port, holder => holder.Program);
     }
 
-    public void Dispose() => Keep([], look: false);
+    public void Dispose() => Reserve([], refresh: false);
 
     /// <returns>the programs that hold the port; empty if it is available to tasks</returns>
     private ImmutableArray<PortHolder> TryReserve(LocalPortKey port)
@@ -154,7 +154,7 @@ internal sealed class SocketTable
     {
         var address = new IPAddress(hex.Chunk(8).SelectMany(word =>
             BitConverter.GetBytes(uint.Parse(word, NumberStyles.HexNumber, CultureInfo.InvariantCulture))).ToArray());
-        address = ClientAddress.Plain(address);
+        address = ClientAddress.Unmap(address);
         return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;
     }
 

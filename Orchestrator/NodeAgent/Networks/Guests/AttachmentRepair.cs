@@ -28,9 +28,9 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
     private volatile bool _hasNetworks;
 
     /// <summary>Call after a network update from the managers. Starts the repairs once a network exists.</summary>
-    public void Look()
+    public void OnNetworksChanged()
     {
-        if (_hasNetworks || known.Told?.Networks.Values.Any(network => network.ForeignDriver.Length == 0) != true)
+        if (_hasNetworks || known.Current?.Networks.Values.Any(network => network.EngineDriver.Length == 0) != true)
             return;
         _hasNetworks = true;
         _wake.Set();
@@ -56,13 +56,13 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
         try
         {
             await RemoveUnknownAsync(engine, ct);
-            return known.Told?.Networks.Values.Any(network => network.Attachable) != true
+            return known.Current?.Networks.Values.Any(network => network.Attachable) != true
                 || await engine.RestartFailedAsync(ct);
         }
         catch (Exception e) when (e is RuntimeException or NetworkException)
         {
             _unknown = [];
-            LogRetried(e.Message);
+            LogCheckFailed(e.Message);
             return false;
         }
     }
@@ -86,5 +86,5 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
     private partial void LogRemoved(string endpoint);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "cannot check the engine's endpoints: {Error}")]
-    private partial void LogRetried(string error);
+    private partial void LogCheckFailed(string error);
 }

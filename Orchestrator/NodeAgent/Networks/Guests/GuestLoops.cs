@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Guests;
 internal sealed class GuestLoops
 {
     private readonly AgentContext _agent;
-    private readonly GuestDesk _attacher;
+    private readonly GuestAttacher _attacher;
     private readonly GuestServer _server;
     private readonly GuestNames _names;
     private readonly AttachmentRepair _repair;
@@ -14,17 +14,17 @@ internal sealed class GuestLoops
     public GuestLoops(AgentContext agent, ManagerRoster roster, KnownNetworks known)
     {
         _agent = agent;
-        _attacher = new GuestDesk(agent, roster, known);
+        _attacher = new GuestAttacher(agent, roster, known);
         _server = new GuestServer(agent, _attacher, known);
         _names = new GuestNames(agent, _attacher, known);
         _repair = new AttachmentRepair(agent, known);
     }
 
-    public void Look()
+    public void OnNetworksChanged()
     {
-        _server.Look();
-        _names.Look();
-        _repair.Look();
+        _server.OnNetworksChanged();
+        _names.OnNetworksChanged();
+        _repair.OnNetworksChanged();
     }
 
     public void EngineRecovered() => _repair.EngineRecovered();

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.Guests;
 /// Reports the DNS names of guests (standalone containers) to the managers. A network driver does not receive them, so
 /// they are read from the engine once the container has started.
 /// </summary>
-internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher, KnownNetworks known)
+internal sealed partial class GuestNames(AgentContext agent, GuestAttacher attacher, KnownNetworks known)
 {
     /// <summary>The interval for checking all containers, which finds those that were renamed.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
@@ -21,9 +21,9 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher,
     private readonly Signal _changed = new(agent.Clock);
     private volatile ImmutableSortedDictionary<string, RoutedTask>? _seen;
 
-    public void Look()
+    public void OnNetworksChanged()
     {
-        if (!ReferenceEquals(known.Told?.Guests, _seen))
+        if (!ReferenceEquals(known.Current?.Guests, _seen))
             _changed.Set();
     }
 
@@ -33,7 +33,7 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher,
         long? checkedAll = null;
         while (true)
         {
-            var guests = known.Told?.Guests;
+            var guests = known.Current?.Guests;
             retries = ReferenceEquals(guests, _seen) ? retries + 1 : 1;
             _seen = guests;
             if (guests is null or { IsEmpty: true })
@@ -61,24 +61,24 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher,
             foreach (var guest in guests)
             {
                 if (!found.TryGetValue(guest.Id.Value, out var names))
-                    isDone &= await ReleaseIfGoneAsync(guest, ct);
+                    isDone &= await ReleaseIfRemovedAsync(guest, ct);
                 else if (!names.SequenceEqual(guest.Aliases.Prepend(guest.Name)))
-                    isDone &= await TryNameAsync(guest, names, ct);
+                    isDone &= await TrySetNamesAsync(guest, names, ct);
             }
             return isDone;
         }
         catch (Exception e) when (e is RuntimeException or NetworkException or JoinException)
         {
-            LogRetried(e.Message);
+            LogCheckFailed(e.Message);
             return false;
         }
     }
 
-    private async Task<bool> TryNameAsync(RoutedTask guest, ImmutableArray<string> names, CancellationToken ct)
+    private async Task<bool> TrySetNamesAsync(RoutedTask guest, ImmutableArray<string> names, CancellationToken ct)
     {
         try
         {
-            await attacher.NameAsync(guest, names, ct);
+            await attacher.SetNamesAsync(guest, names, ct);
             return true;
         }
         catch (JoinException e)
@@ -90,9 +90,9 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher,
 
     /// <summary>
     /// After a reboot a name would resolve to the container's former address too. An endpoint without a name may still
-    /// be joining, and is left to <see cref="GuestDesk"/>.
+    /// be joining, and is left to <see cref="GuestAttacher"/>.
     /// </summary>
-    private async Task<bool> ReleaseIfGoneAsync(RoutedTask guest, CancellationToken ct)
+    private async Task<bool> ReleaseIfRemovedAsync(RoutedTask guest, CancellationToken ct)
     {
         if (guest.Name.Length == 0 || (await agent.Network.EndpointsAsync(ct)).Any(guest.Id.Value.StartsWith))
             return false;
@@ -101,7 +101,7 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher,
     }
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "cannot check the names of attached containers: {Error}")]
-    private partial void LogRetried(string error);
+    private partial void LogCheckFailed(string error);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "cannot register the DNS names of container {Name}: {Error}")]
     private partial void LogNotRegistered(string name, string error);

@@ -7,23 +7,23 @@ using Orchestrator.NodeAgent.Networks.DockerPlugin;
 namespace Orchestrator.NodeAgent.Networks.Guests;
 
 /// <summary>Serves the network helper's requests for guests (standalone containers), one JSON line each way.</summary>
-internal sealed partial class GuestServer(AgentContext agent, GuestDesk attacher, KnownNetworks known)
+internal sealed partial class GuestServer(AgentContext agent, GuestAttacher attacher, KnownNetworks known)
 {
     private const int Concurrency = 8;
 
     /// <summary>Shorter than the helper's timeout, after which it would report this daemon as down.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestServer");
     private readonly Signal _changed = new(agent.Clock);
 
-    public void Look() => _changed.Set();
+    public void OnNetworksChanged() => _changed.Set();
 
     /// <summary>Runs until cancelled. The socket is created only once an attachable network exists.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        while (agent.Options.GuestSocket.Length == 0 || known.Told?.Networks.Values.Any(net => net.Attachable) != true)
+        while (agent.Options.GuestSocket.Length == 0 || known.Current?.Networks.Values.Any(net => net.Attachable) != true)
             await _changed.WaitAsync(ct);
         while (true)
         {
@@ -56,41 +56,41 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk attacher
         while (true)
         {
             using var connection = await listener.AcceptAsync(ct);
-            using var limit = new CancellationTokenSource(Limit, agent.Clock);
+            using var limit = new CancellationTokenSource(RequestTimeout, agent.Clock);
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
             try
             {
                 await using var stream = new NetworkStream(connection);
                 if (await ReadAsync(stream, linked.Token) is not { } request)
                     continue;
-                var response = await AnswerAsync(request, linked.Token, ct);
+                var response = await HandleAsync(request, linked.Token, ct);
                 var text = JsonSerializer.SerializeToUtf8Bytes(response, GuestJson.Default.GuestAnswer);
                 await stream.WriteAsync((byte[])[.. text, (byte)'\n'], ct);
             }
             catch (Exception e) when (!ct.IsCancellationRequested
                 && e is IOException or SocketException or JsonException or OperationCanceledException)
             {
-                LogBroken(e.Message);
+                LogRequestFailed(e.Message);
             }
         }
     }
 
-    private async Task<GuestAnswer> AnswerAsync(GuestQuestion request, CancellationToken limited, CancellationToken ct)
+    private async Task<GuestAnswer> HandleAsync(GuestQuestion request, CancellationToken limited, CancellationToken ct)
     {
         try
         {
-            return await attacher.AnswerAsync(request, limited);
+            return await attacher.HandleAsync(request, limited);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return new GuestAnswer(Error: $"no manager responded within {Limit.TotalSeconds} s: try again");
+            return new GuestAnswer(Error: $"no manager responded within {RequestTimeout.TotalSeconds} s: try again");
         }
     }
 
     /// <returns>null if the stream ends before a complete line</returns>
     private static async Task<GuestQuestion?> ReadAsync(Stream stream, CancellationToken ct)
     {
-        var buffer = new byte[GuestQuestion.LongestLine];
+        var buffer = new byte[GuestQuestion.MaxLineBytes];
         for (var length = 0; length < buffer.Length;)
         {
             var read = await stream.ReadAsync(buffer.AsMemory(length), ct);
@@ -108,5 +108,5 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk attacher
     private partial void LogNoSocket(string path, string error);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "a request to attach or detach a container failed: {Error}")]
-    private partial void LogBroken(string error);
+    private partial void LogRequestFailed(string error);
 }

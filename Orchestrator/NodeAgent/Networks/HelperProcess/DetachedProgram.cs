@@ -18,14 +18,14 @@ internal sealed record DetachedProgram(
     /// <summary>
     /// Completes when the process is ready or has exited. Not cancellable, because the process would go untracked.
     /// </summary>
-    /// <param name="space">the path of its network namespace; empty for the current one</param>
+    /// <param name="netns">the path of its network namespace; empty for the current one</param>
     /// <returns>the process id, and its error output, which is usually empty</returns>
-    internal async Task<(int Pid, string Error)> StartAsync(string space, TimeProvider time)
+    internal async Task<(int Pid, string Error)> StartAsync(string netns, TimeProvider time)
     {
         using var timeout = new CancellationTokenSource(StartTimeout, time);
         var start = ChildProcess.Helper(Binary, Arguments, Settings, Environment.GetEnvironmentVariable("DOTNET_ROOT"));
         ChildProcess? started = null;
-        NamespaceThread.Run(space, () => started = ChildProcess.Start(start));
+        NamespaceThread.Run(netns, () => started = ChildProcess.Start(start));
         using var process = started!;
         process.Input.Close();
         try

@@ -28,10 +28,10 @@ public sealed class Helper
     private readonly HelperLog _log;
     private readonly HelperWork _work;
 
-    private Helper(HelperOptions options, string kind, TimeProvider time)
+    private Helper(HelperOptions options, string configHash, TimeProvider time)
     {
         _options = options;
-        _self = HelperRecord.Own(kind);
+        _self = HelperRecord.Current(configHash);
         _time = time;
         _log = new HelperLog(options.LogFile, time);
         _work = new HelperWork(_log);
@@ -43,9 +43,9 @@ public sealed class Helper
     /// <exception cref="NetworkException">the helper cannot start</exception>
     public static async Task RunAsync(IReadOnlyList<string> arguments, Action ready)
     {
-        if (HelperOptions.Read(arguments, out var kind) is not { } options)
+        if (HelperOptions.Read(arguments, out var configHash) is not { } options)
             throw new NetworkException("this command is internal: the daemon starts the network helper itself");
-        var helper = new Helper(options, kind, TimeProvider.System);
+        var helper = new Helper(options, configHash, TimeProvider.System);
         try
         {
             await helper.ServeAsync(ready);
@@ -66,20 +66,20 @@ public sealed class Helper
             end.CancelSoon();
         });
 
-        var chance = new Chance();
+        var random = new Randomness();
         var names = new HelperFile<DnsTable>(_options.NamesFile, new DnsTable(), DnsTable.Read, _log);
         var servers = new HelperFile<ImmutableArray<IPEndPoint>>(
             _options.Resolvers, DnsServers.Default, DnsServers.Read, _log);
         var engine = _options.Plugin.Length > 0
             ? new HelperFile<DnsConfig>(HostDns.EnginePath(_options.Resolvers), new(), HostDns.ReadEngine, _log)
             : null;
-        var upstreams = new DnsUpstreams(new DnsForwarder(servers, chance, _time), engine);
+        var upstreams = new DnsUpstreams(new DnsForwarder(servers, random, _time), engine);
         var namespaces = new ClientNamespaces(_options.NamesFile);
         var dns = new DnsServer(
-            sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, chance, _time);
+            sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, random, _time);
         using var connector = new Connector(new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
-        using (var datagrams = HelperSockets.OpenNames(_options.Router, SocketType.Dgram))
-        using (var streams = HelperSockets.OpenNames(_options.Router, SocketType.Stream))
+        using (var datagrams = HelperSockets.OpenDns(_options.Router, SocketType.Dgram))
+        using (var streams = HelperSockets.OpenDns(_options.Router, SocketType.Stream))
         using (var plugin = _options.Plugin.Length > 0 ? HelperSockets.OpenPlugin(_options.Plugin) : null)
         {
             // The inode distinguishes this socket from that of a replacement helper.
@@ -91,7 +91,7 @@ public sealed class Helper
             ];
             if (plugin is not null)
                 loops.Add(new PluginServer(Calls(connector, names), _work, _time).RunAsync(plugin, end.Token));
-            await HelperLauncher.EndAsync(HelperRecord.Load(_options.RecordFile), _time);
+            await HelperLauncher.StopAsync(HelperRecord.Load(_options.RecordFile), _time);
             _self.Save(_options.RecordFile);
             _log.Write("serves");
             ready();
@@ -104,7 +104,7 @@ public sealed class Helper
             if (_options.Plugin.Length > 0 && FileStamp.Of(_options.Plugin)?.Inode == socket)
                 File.Delete(_options.Plugin);
             using var drain = new CancellationTokenSource(DrainTimeout, _time);
-            await _work.IdleAsync(drain.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _work.WaitUntilIdleAsync(drain.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         _log.Write("ends");
     }

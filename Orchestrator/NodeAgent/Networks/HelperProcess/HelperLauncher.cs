@@ -23,33 +23,33 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
     public async Task EnsureAsync(CancellationToken ct)
     {
         // A recreated router has a new inode, and needs new sockets.
-        var kind = $"{StableHash.Of($"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}"):x16}";
-        if (HelperRecord.Load(options.RecordFile) is { Lives: true } record && record.Kind == kind
+        var hash = $"{StableHash.Of($"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}"):x16}";
+        if (HelperRecord.Load(options.RecordFile) is { IsRunning: true } record && record.ConfigHash == hash
             && (options.Plugin.Length == 0 || File.Exists(options.Plugin)))
             return;
         ct.ThrowIfCancellationRequested();
         Directory.CreateDirectory(options.Directory);
-        var (_, error) = await new DetachedProgram(binary, options.Arguments(kind), Settings).StartAsync("", time);
-        if (HelperRecord.Load(options.RecordFile) is not { Lives: true } started || started.Kind != kind)
+        var (_, error) = await new DetachedProgram(binary, options.Arguments(hash), Settings).StartAsync("", time);
+        if (HelperRecord.Load(options.RecordFile) is not { IsRunning: true } started || started.ConfigHash != hash)
             throw new NetworkException($"the network helper failed to start: {error}");
     }
 
     /// <summary>Stops the helper, if there is one, when the node leaves its cluster.</summary>
-    public async Task EndAsync()
+    public async Task StopAsync()
     {
-        await EndAsync(HelperRecord.Load(options.RecordFile), time);
+        await StopAsync(HelperRecord.Load(options.RecordFile), time);
         foreach (var left in new[] { options.RecordFile, options.Plugin }.Where(File.Exists))
             File.Delete(left);
     }
 
     /// <summary>Lets the helper finish its pending requests, and kills it after a timeout.</summary>
-    internal static async Task EndAsync(HelperRecord? helper, TimeProvider time)
+    internal static async Task StopAsync(HelperRecord? helper, TimeProvider time)
     {
-        if (helper is not { Lives: true } || helper.Pid == Environment.ProcessId)
+        if (helper is not { IsRunning: true } || helper.Pid == Environment.ProcessId)
             return;
         DetachedProgram.Terminate(helper.Pid);
         var start = time.GetTimestamp();
-        while (helper.Lives)
+        while (helper.IsRunning)
         {
             if (time.GetElapsedTime(start) > StopTimeout)
                 DetachedProgram.Kill(helper.Pid);

@@ -25,18 +25,18 @@ public sealed record HelperOptions(
     internal string LogFile => Path.Combine(Directory, "helper.log");
 
     /// <summary>The command line that <see cref="Read"/> parses.</summary>
-    /// <param name="kind">see <see cref="HelperRecord.Kind"/></param>
-    internal ImmutableArray<string> Arguments(string kind) =>
+    /// <param name="configHash">see <see cref="HelperRecord.ConfigHash"/></param>
+    internal ImmutableArray<string> Arguments(string configHash) =>
     [
         Command, Directory, $"--names={NamesFile}", $"--router={Router}", $"--plugin={Plugin}",
-        $"--resolvers={Resolvers}", $"--proxy={ProxyDirectory}", $"--kind={kind}",
+        $"--resolvers={Resolvers}", $"--proxy={ProxyDirectory}", $"--kind={configHash}",
     ];
 
     /// <param name="arguments">without the command</param>
     /// <returns>null if the arguments are invalid</returns>
-    internal static HelperOptions? Read(IReadOnlyList<string> arguments, out string kind)
+    internal static HelperOptions? Read(IReadOnlyList<string> arguments, out string configHash)
     {
-        kind = Option("--kind=");
+        configHash = Option("--kind=");
         var options = arguments is [['/', ..] directory, ..]
             ? new HelperOptions(
                 directory, Option("--names="), Option("--router="), Option("--plugin="), Option("--resolvers="))

@@ -6,21 +6,21 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
 /// <summary>The PID file of the running helper.</summary>
 /// <param name="StartTicks">distinguishes the helper from a later process with the same PID</param>
-/// <param name="Kind">a hash of the binary, router and options; a helper with another hash must be replaced</param>
-internal sealed record HelperRecord(int Pid, long StartTicks, string Kind)
+/// <param name="ConfigHash">a hash of the binary, router and options; a helper with another hash must be replaced</param>
+internal sealed record HelperRecord(int Pid, long StartTicks, string ConfigHash)
 {
-    internal static HelperRecord Own(string kind) =>
-        new(Environment.ProcessId, ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0, kind);
+    internal static HelperRecord Current(string hash) =>
+        new(Environment.ProcessId, ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0, hash);
 
     /// <returns>null when there is none</returns>
     internal static HelperRecord? Load(string path)
     {
         try
         {
-            return File.ReadAllText(path).Split('\n') is [var pid, var ticks, var kind, ..]
+            return File.ReadAllText(path).Split('\n') is [var pid, var ticks, var hash, ..]
                 && int.TryParse(pid, CultureInfo.InvariantCulture, out var number)
                 && long.TryParse(ticks, CultureInfo.InvariantCulture, out var start)
-                ? new HelperRecord(number, start, kind)
+                ? new HelperRecord(number, start, hash)
                 : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -30,7 +30,7 @@ internal sealed record HelperRecord(int Pid, long StartTicks, string Kind)
     }
 
     internal void Save(string path) => DurableFile.Replace(path, Encoding.UTF8.GetBytes(
-        string.Create(CultureInfo.InvariantCulture, $"{Pid}\n{StartTicks}\n{Kind}\n")));
+        string.Create(CultureInfo.InvariantCulture, $"{Pid}\n{StartTicks}\n{ConfigHash}\n")));
 
-    internal bool Lives => StartTicks > 0 && ProcFiles.Lives(Pid, StartTicks);
+    internal bool IsRunning => StartTicks > 0 && ProcFiles.IsAlive(Pid, StartTicks);
 }

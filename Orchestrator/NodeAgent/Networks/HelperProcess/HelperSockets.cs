@@ -8,20 +8,20 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 internal static class HelperSockets
 {
     /// <summary>The DNS address in the router, whose rules redirect the tasks' queries here.</summary>
-    internal static readonly IPEndPoint Names = new(new IPAddress([169, 254, 77, 53]), 53);
+    internal static readonly IPEndPoint DnsAddress = new(new IPAddress([169, 254, 77, 53]), 53);
 
     private const int SocketLevel = 1;
     private const int ReusePort = 15;
 
     /// <exception cref="NetworkException">the socket cannot be opened</exception>
-    internal static Socket OpenNames(string router, SocketType type)
+    internal static Socket OpenDns(string router, SocketType type)
     {
         var socket = NamespaceThread.OpenSocket(router, type);
         try
         {
             // A replacement helper binds the port before this one exits.
             socket.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
-            socket.Bind(Names);
+            socket.Bind(DnsAddress);
             if (type == SocketType.Stream)
                 socket.Listen();
             return socket;
@@ -29,7 +29,7 @@ internal static class HelperSockets
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new NetworkException($"cannot serve DNS at {Names} in {router}: {e.Message}", e);
+            throw new NetworkException($"cannot serve DNS at {DnsAddress} in {router}: {e.Message}", e);
         }
     }
 

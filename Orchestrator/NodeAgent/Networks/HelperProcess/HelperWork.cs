@@ -11,14 +11,14 @@ internal sealed class HelperWork(HelperLog log)
     internal int Count { get; private set; }
 
     /// <summary>Failures are only logged, because clients retry.</summary>
-    internal void Begin(Task task)
+    internal void Track(Task task)
     {
         lock (_lock)
             Count++;
         _ = EndAsync(task);
     }
 
-    internal Task IdleAsync(CancellationToken ct)
+    internal Task WaitUntilIdleAsync(CancellationToken ct)
     {
         lock (_lock)
             return Count == 0 ? Task.CompletedTask : _idle.Task.WaitAsync(ct);

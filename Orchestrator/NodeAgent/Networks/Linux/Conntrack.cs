@@ -5,15 +5,15 @@ using System.Net.Sockets;
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
 /// <summary>A namespace's connection tracking table. Kernel errors throw <see cref="NetworkException"/>.</summary>
-/// <param name="space">the path of the network namespace; empty for the current one</param>
-internal sealed class Conntrack(NetworkPrograms programs, string space)
+/// <param name="netns">the path of the network namespace; empty for the current one</param>
+internal sealed class Conntrack(NetworkPrograms programs, string netns)
 {
     internal static string[] Families(bool hasIpv6) => hasIpv6 ? ["ipv4", "ipv6"] : ["ipv4"];
 
     /// <summary>Each call walks all connections of the host, in every namespace.</summary>
     internal async Task<Flow[]> ListAsync(string family, CancellationToken ct) =>
     [
-        .. (await programs.RunAsync(space, ["conntrack", "-L", "-f", family], "", ct))
+        .. (await programs.RunAsync(netns, ["conntrack", "-L", "-f", family], "", ct))
             .Split('\n').Select(Flow.Parse).OfType<Flow>(),
     ];
 
@@ -22,7 +22,7 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
     {
         if (flows.Count == 0)
             return;
-        using var socket = new ConntrackSocket(space);
+        using var socket = new ConntrackSocket(netns);
         foreach (var flow in flows.Where(flow => flow.HasPorts))
             socket.Delete(flow);
         await DeleteMatchingAsync(
@@ -34,7 +34,7 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
     /// <summary>Deletes those of the TCP entries that are still in <c>SYN_SENT</c>.</summary>
     internal void DeleteUnanswered(IEnumerable<Flow> flows)
     {
-        using var socket = new ConntrackSocket(space);
+        using var socket = new ConntrackSocket(netns);
         foreach (var flow in flows)
             if (socket.IsUnanswered(flow))
                 socket.Delete(flow);
@@ -45,14 +45,14 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
     {
         if (flows.Length == 0)
             return [];
-        using var socket = new ConntrackSocket(space);
+        using var socket = new ConntrackSocket(netns);
         return Array.FindAll(flows, flow => flow.State == "ESTABLISHED"
             || (flow.State is "FIN_WAIT" or "CLOSE_WAIT" && socket.HasClientClosedFirst(flow)));
     }
 
     internal void SetMark(IEnumerable<Flow> flows, uint mark)
     {
-        using var socket = new ConntrackSocket(space);
+        using var socket = new ConntrackSocket(netns);
         foreach (var flow in flows)
             socket.SetMark(flow, mark);
     }
@@ -64,7 +64,7 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
         foreach (var selection in selections.Distinct())
             try
             {
-                await programs.RunAsync(space, ["conntrack", "-D", "-f", family, .. selection.Split(' ')], "", ct);
+                await programs.RunAsync(netns, ["conntrack", "-D", "-f", family, .. selection.Split(' ')], "", ct);
             }
             catch (NetworkException)
             {

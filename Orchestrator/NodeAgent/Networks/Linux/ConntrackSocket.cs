@@ -11,8 +11,8 @@ namespace Orchestrator.NodeAgent.Networks.Linux;
 /// is no safeguard, because it is a hash of that tuple and of a memory address that the kernel reuses. Only the reply
 /// tuple contains the server. Kernel errors throw <see cref="NetworkException"/>.
 /// </remarks>
-/// <param name="space">the path of the network namespace; empty for the current one</param>
-internal sealed class ConntrackSocket(string space) : IDisposable
+/// <param name="netns">the path of the network namespace; empty for the current one</param>
+internal sealed class ConntrackSocket(string netns) : IDisposable
 {
     // From linux/netlink.h.
     private const int Netfilter = 12;
@@ -52,7 +52,7 @@ internal sealed class ConntrackSocket(string space) : IDisposable
     private const byte Family6 = 10;
     private const int NoSuchEntry = 2;
 
-    private readonly FileStream _netlink = NamespaceThread.OpenNetlink(space, Netfilter);
+    private readonly FileStream _netlink = NamespaceThread.OpenNetlink(netns, Netfilter);
     private readonly byte[] _response = new byte[8192];
 
     /// <summary>Does nothing if the entry no longer exists.</summary>

@@ -17,14 +17,14 @@ public static class HostRoutes
         [IPNetwork.Parse("0.0.0.0/8"), IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("169.254.0.0/16")];
 
     /// <summary>Reads all routing tables. Needs neither root nor a program.</summary>
-    /// <param name="space">the path of the host's network namespace; empty for the current one</param>
+    /// <param name="netns">the path of the host's network namespace; empty for the current one</param>
     /// <returns>empty if the kernel does not show them</returns>
-    public static ImmutableArray<string> Read(string space = "")
+    public static ImmutableArray<string> Read(string netns = "")
     {
         ImmutableArray<string> routes = [];
         try
         {
-            NamespaceThread.Run(space, () => routes = Parse(File.ReadLines("/proc/thread-self/net/fib_trie")));
+            NamespaceThread.Run(netns, () => routes = Parse(File.ReadLines("/proc/thread-self/net/fib_trie")));
             return routes;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)

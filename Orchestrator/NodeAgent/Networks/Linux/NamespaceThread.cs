@@ -19,12 +19,12 @@ internal static class NamespaceThread
     private const int Ipv6Family = 10;
     private const int Icmp = 1;
 
-    /// <param name="space">the path of the network namespace; empty for the current one</param>
+    /// <param name="netns">the path of the network namespace; empty for the current one</param>
     /// <param name="work">must be short</param>
     /// <exception cref="NetworkException">the namespace cannot be entered, or the work failed</exception>
-    internal static void Run(string space, Action work)
+    internal static void Run(string netns, Action work)
     {
-        if (space.Length == 0)
+        if (netns.Length == 0)
         {
             work();
             return;
@@ -32,7 +32,7 @@ internal static class NamespaceThread
         // A task captures exceptions; an unhandled exception on a bare thread would crash the daemon.
         var task = new Task(() =>
         {
-            using var handle = File.OpenHandle(space);
+            using var handle = File.OpenHandle(netns);
             if (LibC.setns(handle, LibC.CLONE_NEWNET) != 0)
                 throw new Win32Exception();
             work();
@@ -46,7 +46,7 @@ internal static class NamespaceThread
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ExternalException)
         {
-            throw new NetworkException($"operation failed in network namespace {space}: {e.Message}", e);
+            throw new NetworkException($"operation failed in network namespace {netns}: {e.Message}", e);
         }
     }
 
@@ -56,34 +56,34 @@ internal static class NamespaceThread
     /// </summary>
     /// <param name="type">a raw socket is for ICMP</param>
     /// <exception cref="NetworkException">the socket cannot be created</exception>
-    internal static Socket OpenSocket(string space, SocketType type) => new(
-        new SafeSocketHandle(Open(space, LibC.AF_INET, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
+    internal static Socket OpenSocket(string netns, SocketType type) => new(
+        new SafeSocketHandle(Open(netns, LibC.AF_INET, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
 
     /// <summary>A socket in that namespace that sends packets with their IP header, and receives nothing.</summary>
-    internal static Socket OpenRawIp(string space, AddressFamily family)
+    internal static Socket OpenRawIp(string netns, AddressFamily family)
     {
         var domain = family == AddressFamily.InterNetwork ? LibC.AF_INET : Ipv6Family;
-        return new(new SafeSocketHandle(Open(space, domain, SocketType.Raw, (int)ProtocolType.Raw), ownsHandle: true));
+        return new(new SafeSocketHandle(Open(netns, domain, SocketType.Raw, (int)ProtocolType.Raw), ownsHandle: true));
     }
 
     /// <summary>A netlink socket in that namespace. Each write and each read is one message.</summary>
     /// <param name="protocol">from <c>linux/netlink.h</c>; the default is rtnetlink</param>
-    internal static FileStream OpenNetlink(string space, int protocol = 0) => new(
-        new SafeFileHandle(Open(space, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true),
+    internal static FileStream OpenNetlink(string netns, int protocol = 0) => new(
+        new SafeFileHandle(Open(netns, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true),
         FileAccess.ReadWrite, bufferSize: 0);
 
     /// <inheritdoc cref="OpenNetlink"/>
-    internal static SafeSocketHandle OpenNetlinkSocket(string space, int protocol) =>
-        new(Open(space, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true);
+    internal static SafeSocketHandle OpenNetlinkSocket(string netns, int protocol) =>
+        new(Open(netns, NetlinkFamily, SocketType.Raw, protocol), ownsHandle: true);
 
     /// <summary>Reads a file of <c>/proc</c> whose content depends on the network namespace.</summary>
     /// <returns>empty if the file or the namespace is missing</returns>
-    internal static string ReadText(string space, string path, int maxLines = int.MaxValue)
+    internal static string ReadText(string netns, string path, int maxLines = int.MaxValue)
     {
         var text = "";
         try
         {
-            Run(space, () => text = string.Concat(File.ReadLines(path).Take(maxLines).Select(line => line + '\n')));
+            Run(netns, () => text = string.Concat(File.ReadLines(path).Take(maxLines).Select(line => line + '\n')));
             return text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NetworkException)
@@ -92,10 +92,10 @@ internal static class NamespaceThread
         }
     }
 
-    private static int Open(string space, int family, SocketType type, int protocol)
+    private static int Open(string netns, int family, SocketType type, int protocol)
     {
         var (fd, error) = (-1, 0);
-        Run(space, () =>
+        Run(netns, () =>
         {
             // .NET's SocketType has the kernel's values for stream, datagram and raw sockets.
             fd = LibC.socket(family, (int)type | LibC.O_CLOEXEC, protocol);
@@ -103,6 +103,6 @@ internal static class NamespaceThread
         });
         return fd >= 0
             ? fd
-            : throw new NetworkException($"cannot create a socket in {space}: {Marshal.GetPInvokeErrorMessage(error)}");
+            : throw new NetworkException($"cannot create a socket in {netns}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 }

@@ -18,7 +18,7 @@ internal sealed class NetlinkMonitor : IDisposable
 
     private readonly SafeSocketHandle? _socket;
 
-    private NetlinkMonitor(string space, int protocol, params int[] groups)
+    private NetlinkMonitor(string netns, int protocol, params int[] groups)
     {
         byte[] address =
         [
@@ -27,7 +27,7 @@ internal sealed class NetlinkMonitor : IDisposable
         ];
         try
         {
-            var socket = NamespaceThread.OpenNetlinkSocket(space, protocol);
+            var socket = NamespaceThread.OpenNetlinkSocket(netns, protocol);
             if (LibC.bind(socket, address, address.Length) == 0)
                 _socket = socket;
             else
@@ -40,11 +40,11 @@ internal sealed class NetlinkMonitor : IDisposable
     }
 
     /// <summary>Links, addresses, routes, routing rules, and the sysctls for forwarding and reverse paths.</summary>
-    /// <param name="space">the path of the network namespace; empty for the current one</param>
-    public static NetlinkMonitor ForRouting(string space) => new(
-        space, RouteProtocol, Links, Addresses4, Routes4, Rules4, Sysctls4, Addresses6, Routes6, Rules6, Sysctls6);
+    /// <param name="netns">the path of the network namespace; empty for the current one</param>
+    public static NetlinkMonitor ForRouting(string netns) => new(
+        netns, RouteProtocol, Links, Addresses4, Routes4, Rules4, Sysctls4, Addresses6, Routes6, Rules6, Sysctls6);
 
-    public static NetlinkMonitor ForNftables(string space) => new(space, NetfilterProtocol, Tables);
+    public static NetlinkMonitor ForNftables(string netns) => new(netns, NetfilterProtocol, Tables);
 
     /// <returns>the number of notifications since the last call; null if some may be missing</returns>
     public int? Drain()

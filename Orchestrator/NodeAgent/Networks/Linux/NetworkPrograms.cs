@@ -9,19 +9,19 @@ public sealed class NetworkPrograms(TimeProvider time)
     private const int MaxErrorLength = 2000;
     private static readonly TimeSpan RunTimeout = TimeSpan.FromSeconds(30);
 
-    /// <param name="space">the path of the network namespace that it runs in; empty for the current one</param>
+    /// <param name="netns">the path of the network namespace that it runs in; empty for the current one</param>
     /// <param name="input">its standard input</param>
     /// <returns>its standard output</returns>
     /// <exception cref="NetworkException">the program is missing, fails, or times out</exception>
-    public Task<string> RunAsync(string space, ImmutableArray<string> command, string input, CancellationToken ct) =>
-        RunAfterAsync(Task.CompletedTask, space, command, input, ct);
+    public Task<string> RunAsync(string netns, ImmutableArray<string> command, string input, CancellationToken ct) =>
+        RunAfterAsync(Task.CompletedTask, netns, command, input, ct);
 
     /// <summary>Starts the program at once, but sends its input only after <paramref name="earlier"/>.</summary>
     /// <inheritdoc cref="RunAsync"/>
     public async Task<string> RunAfterAsync(
-        Task earlier, string space, ImmutableArray<string> command, string input, CancellationToken ct)
+        Task earlier, string netns, ImmutableArray<string> command, string input, CancellationToken ct)
     {
-        using var process = Start(space, command);
+        using var process = Start(netns, command);
         await earlier;
         var result = await process.CaptureAsync(input, RunTimeout, time, ct)
             ?? throw new NetworkException($"{command[0]} did not finish within {RunTimeout.TotalSeconds} seconds");
@@ -29,10 +29,10 @@ public sealed class NetworkPrograms(TimeProvider time)
     }
 
     /// <summary>A child inherits the network namespace of the starting thread, so no wrapper is needed.</summary>
-    private static ChildProcess Start(string space, ImmutableArray<string> command)
+    private static ChildProcess Start(string netns, ImmutableArray<string> command)
     {
         ChildProcess? process = null;
-        NamespaceThread.Run(space, () => process = Start(command));
+        NamespaceThread.Run(netns, () => process = Start(command));
         return process!;
     }
 

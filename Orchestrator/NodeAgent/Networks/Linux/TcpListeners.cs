@@ -16,13 +16,13 @@ internal static class TcpListeners
     private const byte Ipv4 = 2, Ipv6 = 10;
     private const int HeaderBytes = 16, RequestBytes = 72, SocketIdBytes = 48, DatagramBytes = 8192;
 
-    /// <param name="space">the path of the network namespace; empty for the current one</param>
+    /// <param name="netns">the path of the network namespace; empty for the current one</param>
     /// <returns>null if the namespace cannot be entered, or the kernel lacks tcp_diag</returns>
-    public static List<IPEndPoint>? In(string space)
+    public static List<IPEndPoint>? In(string netns)
     {
         try
         {
-            using var socket = NamespaceThread.OpenNetlink(space, SockDiag);
+            using var socket = NamespaceThread.OpenNetlink(netns, SockDiag);
             var found = new List<IPEndPoint>();
             return TryDump(socket, Ipv4, found) && TryDump(socket, Ipv6, found) ? found : null;
         }

@@ -37,7 +37,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     private bool _isSupported;
 
     /// <summary>Discards the cached state, because the router may have been recreated.</summary>
-    internal void Forget() => _buckets = null;
+    internal void Invalidate() => _buckets = null;
 
     /// <summary>Creates missing devices, sets changed buckets, redirects interfaces, deletes unused devices.</summary>
     /// <param name="local">the addresses of each task of this node, whether it is limited or not</param>
@@ -45,12 +45,12 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     internal async Task ApplyAsync(
         ImmutableArray<PolicedTask> tasks, IEnumerable<IPAddress[]> local, int mtu, CancellationToken ct)
     {
-        var wanted = BucketsOf(tasks, mtu);
-        if (!_hasLeftovers && _buckets?.Count == wanted.Count && wanted.All(_buckets.Contains))
+        var desired = BucketsOf(tasks, mtu);
+        if (!_hasLeftovers && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
             return;
         var before = _buckets ?? [];
         _buckets = null;
-        if (wanted.Count > 0)
+        if (desired.Count > 0)
             await RequireSupportAsync(ct);
 
         var owners = DevicesByAddress(tasks, local);
@@ -58,24 +58,24 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         // The interface of a former task may still redirect to its devices, so those stay for now.
         var inUse = links.Interfaces.Values.Where(address => !owners.ContainsKey(address))
             .Select(address => ShapingDevices.Of([address])).ToHashSet();
-        var unwanted = links.Devices.Except(wanted.Keys)
+        var unwanted = links.Devices.Except(desired.Keys)
             .ToLookup(device => inUse.Contains(ShapingDevices.OfDevice(device)));
         var (leftovers, deleted) = (unwanted[true], unwanted[false]);
 
-        await RunAsync(Ip, wanted.Keys.Except(links.Devices).Select(device => $"link add {device} type ifb\n"), ct);
-        await RunAsync(ShapingDevices.Tc, wanted.Except(before).Select(bucket => bucket.Value), ct);
-        await RunAsync(Ip, wanted.Keys.Except(before.Keys).Select(device => $"link set {device} up\n"), ct);
+        await RunAsync(Ip, desired.Keys.Except(links.Devices).Select(device => $"link add {device} type ifb\n"), ct);
+        await RunAsync(ShapingDevices.Tc, desired.Except(before).Select(bucket => bucket.Value), ct);
+        await RunAsync(Ip, desired.Keys.Except(before.Keys).Select(device => $"link set {device} up\n"), ct);
 
         // A redirect to a deleted device drops all packets. So redirects are removed before the device, and again
         // afterwards, because the helper may have connected another interface in between.
-        var changed = wanted.Keys.Except(before.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
+        var changed = desired.Keys.Except(before.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
         await RedirectAsync();
         if (deleted.Any())
         {
             await RunAsync(Ip, deleted.Select(device => $"link del {device}\n"), ct);
             await RedirectAsync();
         }
-        (_buckets, _hasLeftovers) = (wanted, leftovers.Any());
+        (_buckets, _hasLeftovers) = (desired, leftovers.Any());
 
         async Task RedirectAsync()
         {
@@ -83,7 +83,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
                 return;
             foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
                 if (owners.TryGetValue(address, out var devices) && changed.Contains(devices))
-                    await RedirectOneAsync(link, devices.Redirect(link, wanted.ContainsKey), ct);
+                    await RedirectOneAsync(link, devices.Redirect(link, desired.ContainsKey), ct);
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed record PolicedTask(
             return [];
         var before = previous.ToDictionary(task => task.Id);
         var tasks = new List<PolicedTask>();
-        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && !task.IsGuest))
+        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && !task.IsStandalone))
             if ((view.Services.TryGetValue(task.Service.Value, out var service)
                 ? service.Policy
                 : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)

@@ -31,7 +31,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
         if (isUnknown)
         {
             _filter = null;
-            _shaper.Forget();
+            _shaper.Invalidate();
         }
         var tasks = PolicedTask.AllOf(desired, [.. _tasks]);
         _tasks = [.. tasks];

@@ -40,11 +40,11 @@ internal sealed class AttachedSets
         var text = new StringBuilder();
         foreach (var (name, chain) in _chains.Where(entry => !links.ContainsKey(entry.Key)))
             Remove(From, $"\"{name}\"", $" : jump {chain}");
-        var gone = _own.Where(own => !links.ContainsKey(own.Interface)).ToArray();
-        foreach (var own in gone)
+        var stale = _own.Where(own => !links.ContainsKey(own.Interface)).ToArray();
+        foreach (var own in stale)
             Remove($"own{VethPair.Family(own.Address)}", $"\"{own.Interface}\" . {own.Address}");
-        var kept = _own.Except(gone).Select(own => own.Address).ToHashSet();
-        foreach (var address in gone.Select(own => own.Address).Distinct().Where(address => !kept.Contains(address)))
+        var kept = _own.Except(stale).Select(own => own.Address).ToHashSet();
+        foreach (var address in stale.Select(own => own.Address).Distinct().Where(address => !kept.Contains(address)))
             Remove($"hairpin{VethPair.Family(address)}", $"{address} . {address}");
 
         foreach (var (name, alias) in links)

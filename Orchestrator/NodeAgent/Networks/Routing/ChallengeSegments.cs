@@ -18,14 +18,14 @@ internal static class ChallengeSegments
     private const byte HopLimit = 64;
     private const byte SynAck = 0x12;
 
-    /// <param name="space">the path of the router's network namespace</param>
+    /// <param name="netns">the path of the router's network namespace</param>
     /// <param name="flows">connections of one address family</param>
     /// <exception cref="NetworkException">no raw socket is available</exception>
-    internal static void Send(string space, IReadOnlyList<Flow> flows)
+    internal static void Send(string netns, IReadOnlyList<Flow> flows)
     {
         if (flows.Count == 0)
             return;
-        using var socket = NamespaceThread.OpenRawIp(space, flows[0].Server.AddressFamily);
+        using var socket = NamespaceThread.OpenRawIp(netns, flows[0].Server.AddressFamily);
         socket.Blocking = false;
         foreach (var flow in flows)
             try

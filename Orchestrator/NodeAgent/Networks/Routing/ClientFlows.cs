@@ -31,12 +31,12 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     /// <summary>Moves these tasks' clients to other tasks with their next packet. Keeps open connections.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">tasks that still run</param>
-    /// <param name="isGone">whether the connection's task is removed; its entry is then deleted, after a reset</param>
+    /// <param name="isRemoved">whether the connection's task is removed; its entry is then deleted, after a reset</param>
     /// <param name="redirected">addresses of removed tasks, whose node may have redirected their clients</param>
     /// <returns>those of <paramref name="redirected"/> that have open connections, which are kept</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
-        string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isGone,
+        string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isRemoved,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
         // An outside server may have an address from the subnet of a network that its client is not on.
@@ -47,17 +47,17 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
 
         var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination))
             .Where(IsOpen).Select(flow => flow.Server).ToHashSet();
-        var gone = flows.Where(flow => flow.Mark == RouterRules.ResetMark
-            || (!inUse.Contains(flow.Server) && isGone(flow))).ToHashSet();
+        var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark
+            || (!inUse.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
 
         // A route does not prove that a connection still exists: the task's host may have rebooted.
         var resets = _resets[family];
         var waiting = _table.AwaitingServer(
-            Array.FindAll(flows, flow => gone.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
-        var due = resets.Advance(waiting, gone.Contains, time.GetElapsedTime(_createdAt));
+            Array.FindAll(flows, flow => dead.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
+        var due = resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
         var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
-            family, [.. gone.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);
+            family, [.. dead.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);
         ChallengeSegments.Send(netns, due);
         if (Array.FindAll(moved, flow => flow.State == Unanswered) is { Length: > 0 } unanswered)
         {

@@ -30,7 +30,7 @@ internal sealed class ConnectivityCheck(
         var nodes = view.Tasks.Values.Select(task => task.Node).Distinct()
             .Where(number => number != view.Self && view.Nodes.ContainsKey(number))
             .Select(number => view.Nodes[number]).ToArray();
-        var replied = await PingAsync(nodes.Select(node => new Echo(node.Number, RouterPing.Shortest)), Tries, ct);
+        var replied = await PingAsync(nodes.Select(node => new Echo(node.Number, RouterPing.MinBytes)), Tries, ct);
         var failed = nodes.Where(node => !replied.ContainsKey(node.Number)).ToArray();
         var senders = failed.Length == 0 ? [] : await RecordSendersAsync(failed, view, ct);
         var atFullMtu = await PingAsync(replied.Keys.Select(node => new Echo(node, mtu)), Tries, ct);
@@ -62,7 +62,7 @@ internal sealed class ConnectivityCheck(
 
     /// <returns>by node, the size of the largest packet that got a reply</returns>
     private async Task<Dictionary<int, int>> PingAsync(IEnumerable<Echo> echoes, int tries, CancellationToken ct) =>
-        (await RouterPing.AskAsync(router, echoes, tries, time, ct))
+        (await RouterPing.SendAsync(router, echoes, tries, time, ct))
         .GroupBy(echo => echo.Node).ToDictionary(node => node.Key, node => node.Max(echo => echo.Bytes));
 
     /// <summary>Pings again, and records the senders to the data port before the host's firewall drops them.</summary>
@@ -77,15 +77,15 @@ internal sealed class ConnectivityCheck(
               set from4 { type ipv4_addr; size 65535; flags dynamic; }
               set from6 { type ipv6_addr; size 65535; flags dynamic; }
               chain arrive { type filter hook prerouting priority -310;
-                udp dport { {{view.DataPort}}, {{DataPlan.PortOf(view)}} } add @from4 { ip saddr }
-                udp dport { {{view.DataPort}}, {{DataPlan.PortOf(view)}} } add @from6 { ip6 saddr }
+                udp dport { {{view.DataPort}}, {{DataTransport.PortOf(view)}} } add @from4 { ip saddr }
+                udp dport { {{view.DataPort}}, {{DataTransport.PortOf(view)}} } add @from6 { ip6 saddr }
               }
             }
 
             """, ct);
         try
         {
-            await PingAsync(failed.Select(node => new Echo(node.Number, RouterPing.Shortest)), tries: 1, ct);
+            await PingAsync(failed.Select(node => new Echo(node.Number, RouterPing.MinBytes)), tries: 1, ct);
             return [.. await ElementsAsync("from4", ct), .. await ElementsAsync("from6", ct)];
         }
         finally

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
 /// Connects containers and processes to networks. The state is only in the kernel: an interface in the router, whose
-/// alias is its <see cref="Attachment"/>, and the router's sets, which <see cref="MendAsync"/> reconciles.
+/// alias is its <see cref="Attachment"/>, and the router's sets, which <see cref="RepairAsync"/> reconciles.
 /// </summary>
 /// <param name="router">path of the router's network namespace</param>
 /// <param name="host">a process in the host's network namespace, where the engine takes interfaces from</param>
@@ -47,17 +47,17 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
-        var redirects = attachments.Where(attachment => attachment.IsGate).Select(main => programs.RunAsync(
+        var redirects = attachments.Where(attachment => attachment.HasDefaultRoute).Select(main => programs.RunAsync(
             $"/proc/{pid}/ns/net", ResolverRedirect.Command, ResolverRedirect.Add(main.Address, main.Gateway), ct));
         await Task.WhenAll([AddAllAsync(task, pid, attachments, ct), .. redirects]);
     }
 
     private async Task AddAllAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
-        foreach (var (place, attachment) in attachments.Index())
+        foreach (var (index, attachment) in attachments.Index())
         {
-            var pair = VethPair.OfProcess(task, place, pid, attachment);
-            await CreateAsync(pair, ct => programs.RunAsync($"/proc/{pid}/ns/net", Ip, pair.Inside(), ct), ct);
+            var pair = VethPair.OfProcess(task, index, pid, attachment);
+            await CreateAsync(pair, ct => programs.RunAsync($"/proc/{pid}/ns/net", Ip, pair.InnerCommands(), ct), ct);
         }
 
         // The namespace inherits the host's rp_filter. Strict mode drops translated packets on the other interfaces.
@@ -94,7 +94,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     /// Reconciles the router's sets with the existing interfaces. An interface disappears without notice when the
     /// engine crashes or a process exits.
     /// </summary>
-    public async Task MendAsync(CancellationToken ct)
+    public async Task RepairAsync(CancellationToken ct)
     {
         Task repair;
         lock (_lock)
@@ -150,7 +150,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
         async Task LinkAsync(bool exists)
         {
             await programs.RunAsync(router, Ip, pair.Links(exists), ct);
-            await ShapingDevices.Of(pair.Attachment.Others.Add(pair.Attachment.Address))
+            await ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address))
                 .AttachAsync(programs, router, pair.Outer, ct);
         }
     }
@@ -170,7 +170,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
                 if ((await JoinedAsync()).Contains(name))
                     throw;
             }
-        await MendAsync(ct);
+        await RepairAsync(ct);
 
         async Task<string[]> JoinedAsync() =>
             [.. (await LinksAsync(ct)).Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal))];

@@ -19,8 +19,8 @@ internal sealed class DataPathProbe(TimeProvider time)
             _router ??= await RouterNamespace.FindAsync(new NetworkPrograms(time), host: "", ct);
             if (!File.Exists(_router.Path))
                 return null;
-            var replies = await RouterPing.AskAsync(
-                _router.Path, nodes.Select(node => new Echo(node, RouterPing.Shortest)), Tries, time, ct);
+            var replies = await RouterPing.SendAsync(
+                _router.Path, nodes.Select(node => new Echo(node, RouterPing.MinBytes)), Tries, time, ct);
             return replies.Select(reply => reply.Node).ToHashSet();
         }
         catch (Exception e) when (e is NetworkException or SocketException)

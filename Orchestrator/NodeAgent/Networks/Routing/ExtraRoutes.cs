@@ -33,8 +33,8 @@ internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
             var index = link.GetProperty("ifindex").GetInt32();
             if (_added.GetValueOrDefault(index) == subnets.Length
                 || (link.TryGetProperty("link_netnsid", out var id)
-                    && peers.Value.TryGetValue(id.GetInt32(), out var space)
-                    && await TryAddAsync(space, joined, subnets, ct)))
+                    && peers.Value.TryGetValue(id.GetInt32(), out var netns)
+                    && await TryAddAsync(netns, joined, subnets, ct)))
                 added[index] = subnets.Length;
         }
         _added = added;
@@ -45,13 +45,13 @@ internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
     /// metric keeps these routes from colliding with those that the engine adds.
     /// </summary>
     private async Task<bool> TryAddAsync(
-        string space, Attachment joined, ImmutableArray<string> subnets, CancellationToken ct)
+        string netns, Attachment joined, ImmutableArray<string> subnets, CancellationToken ct)
     {
         var routes = subnets.Skip(joined.ExtraSubnets.Length)
             .Select(subnet => $"route replace {subnet} via {joined.Gateway} src {joined.Address} metric 1\n");
         try
         {
-            await programs.RunAsync(space, ["ip", "-batch", "-"], string.Concat(routes), ct);
+            await programs.RunAsync(netns, ["ip", "-batch", "-"], string.Concat(routes), ct);
             return true;
         }
         catch (NetworkException)

@@ -13,9 +13,9 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// </summary>
 internal static class NameChain
 {
-    /// <param name="node">see <see cref="Rotation.RoundRobin"/></param>
+    /// <param name="node">see <see cref="Balancing.RoundRobin"/></param>
     internal static string Of(
-        RoutedName name, IPAddress address, NameBackends backends, MeshDiversion mesh, string node)
+        RoutedName name, IPAddress address, NameBackends backends, MeshRedirect mesh, string node)
     {
         var (ip, family) = address.AddressFamily == AddressFamily.InterNetwork ? ("ip", "ipv4") : ("ip6", "ipv6");
         var tasks = backends.TasksOf(name).Where(task => task.IsPublished && AddressOf(task).Length > 0).ToArray();
@@ -42,24 +42,24 @@ internal static class NameChain
         {
             var match = $"meta nfproto {family} meta l4proto {ProtocolName.Of(port.Protocol)} th dport {port.Port} ";
             var to = Balance(targets, $" . {port.TargetPort}");
-            return RouterState.Dnat(match, ip, targets.Length == 1 ? Rotation.OnlyEndpoint(to) : to);
+            return RouterState.Dnat(match, ip, targets.Length == 1 ? Balancing.OnlyEndpoint(to) : to);
         }
 
         string AddressOf(NameBackend task) => ip == "ip" ? task.Address.Address : task.Address.Address6;
 
         string Balance(NameBackend[] among, string suffix) => name.Spec.BySource
-            ? Rotation.BySource([.. among.Select(AddressOf)], ip, suffix)
-            : Rotation.RoundRobin([.. among.Select(task => AddressOf(task) + suffix)], node);
+            ? Balancing.BySource([.. among.Select(AddressOf)], ip, suffix)
+            : Balancing.RoundRobin([.. among.Select(task => AddressOf(task) + suffix)], node);
 
         // The port is matched first, so that only its connections advance the counter.
         string ShareOf(MappedPort port, int part) => part == tasks.Length ? ""
             : $"meta nfproto {family} tcp dport {port.Port} "
-                + Rotation.Share(part, tasks.Length, name.Spec.BySource, ip);
+                + Balancing.Share(part, tasks.Length, name.Spec.BySource, ip);
     }
 
     /// <summary>By port, the services that the proxy serves at this address.</summary>
     private static ILookup<MappedPort, ServiceId> MeshedServices(
-        RoutedName name, IPAddress address, NameBackends backends, MeshDiversion mesh) => (
+        RoutedName name, IPAddress address, NameBackends backends, MeshRedirect mesh) => (
         from service in backends.ServicesOf(name)
         from port in NameBackends.MeshPortsOf(name, service)
         where mesh.Targets.Contains(new MeshTarget($"{address}", port.Port))

@@ -20,7 +20,7 @@ internal static class OverlayAddresses
     internal const string Entries4 = "169.254.77.64/26";
     internal const string Entries6 = "fd77::1:0/112";
 
-    internal const string Names = "169.254.77.53";
+    internal const string DnsAddress = "169.254.77.53";
 
     /// <summary>A placeholder next hop for a client's entry node. The real MAC is set when the frame leaves.</summary>
     internal const string AnyHop4 = "169.254.255.255";
@@ -33,9 +33,9 @@ internal static class OverlayAddresses
     /// <summary>Whether the host translates published ports to this address.</summary>
     internal static bool IsEntry(IPAddress address) => UplinkRange.All.Any(range => range.IsEntry(address));
 
-    /// <param name="place">an index below <see cref="EntryLimit"/></param>
-    internal static IPAddress Entry(int place, AddressFamily family) => IPAddress.Parse(
-        family == AddressFamily.InterNetwork ? $"169.254.77.{64 + place}" : $"fd77::1:{place:x}");
+    /// <param name="index">an index below <see cref="EntryLimit"/></param>
+    internal static IPAddress Entry(int index, AddressFamily family) => IPAddress.Parse(
+        family == AddressFamily.InterNetwork ? $"169.254.77.{64 + index}" : $"fd77::1:{index:x}");
 
     /// <summary>The MAC address of a node's router, which is the source of its tasks' frames.</summary>
     internal static string Mac(int node) => $"02:73:6e:00:{node >> 8:x2}:{node & 255:x2}";

@@ -33,16 +33,16 @@ internal sealed class PeerMonitor
         var peers = PeersIn(view);
         var responses = peers.IsEmpty
             ? []
-            : await RouterPing.AskAsync(
-                router, peers.Select(peer => new Echo(peer, RouterPing.Shortest)), Tries, time, ct);
+            : await RouterPing.SendAsync(
+                router, peers.Select(peer => new Echo(peer, RouterPing.MinBytes)), Tries, time, ct);
         return Record(peers.Except(responses.Select(echo => echo.Node)));
     }
 
     /// <returns>the nodes that missed two rounds in a row; a new node may not have its routes yet</returns>
-    public ImmutableArray<int> Record(IEnumerable<int> silent)
+    public ImmutableArray<int> Record(IEnumerable<int> unresponsive)
     {
         var earlier = _unresponsive;
-        _unresponsive = [.. silent];
+        _unresponsive = [.. unresponsive];
         return [.. _unresponsive.Intersect(earlier).Order()];
     }
 }

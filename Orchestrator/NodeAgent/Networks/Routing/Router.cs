@@ -52,13 +52,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
         """;
 
-    internal string Space => netns.Path;
+    internal string Netns => netns.Path;
 
     /// <summary>Checks, without starting a program, what can break without a notification on the host.</summary>
     internal bool IsIntact() => HasLinkNeighbor() && HasDefaultRoute()
         && NamespaceThread.ReadText(settings.HostNetns, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
 
-    internal IEnumerable<string> ReadLinkNames() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/dev")
+    internal IEnumerable<string> ReadLinkNames() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/dev")
         .Split('\n').Where(line => line.Contains(':')).Select(line => line[..line.IndexOf(':')].Trim());
 
     /// <exception cref="NetworkException">another daemon manages the host's networks</exception>
@@ -79,7 +79,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     }
 
     /// <summary>Creates the router unless it exists, and configures it in either case.</summary>
-    internal async Task MakeAsync(bool exists, CancellationToken ct)
+    internal async Task EnsureAsync(bool exists, CancellationToken ct)
     {
         if (!exists)
         {
@@ -135,11 +135,11 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal Task ResizeLinkAsync(DataLink link, CancellationToken ct) =>
         programs.RunAsync(netns.Path, Ip, $"link set vx0 mtu {link.Mtu} alias \"{link}\"\n", ct);
 
-    internal Task EndLinkAsync(CancellationToken ct) =>
+    internal Task DeleteLinkAsync(CancellationToken ct) =>
         programs.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
 
     /// <summary>Lists the existing chains, routes to other nodes, and gateway addresses.</summary>
-    internal async Task<RouterRemains> ListLeftoversAsync(CancellationToken ct)
+    internal async Task<RouterLeftovers> ListLeftoversAsync(CancellationToken ct)
     {
         var left = new SortedDictionary<string, LinkEntry>(StringComparer.Ordinal);
         foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
@@ -150,12 +150,12 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             foreach (var address in device.GetProperty("addr_info").EnumerateArray())
             {
                 var own = Text(address, "local");
-                if (own != OverlayAddresses.Names && own != "127.0.0.1")
+                if (own != OverlayAddresses.DnsAddress && own != "127.0.0.1")
                     left[$"addr {own}"] = new LinkEntry("", $"addr del {own}/32 dev lo");
             }
         var chains = await programs.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
         using var document = JsonDocument.Parse(chains);
-        return new RouterRemains(
+        return new RouterLeftovers(
             [
                 .. document.RootElement.GetProperty("nftables").EnumerateArray()
                     .Where(item => item.TryGetProperty("chain", out var chain) && Text(chain, "table") == "sn"
@@ -177,16 +177,16 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         {
             // Processes may keep the namespace alive for a while, and the device would keep its port.
             if ((await RouterDevicesAsync(ct)).ContainsKey("vx0"))
-                await EndLinkAsync(ct);
+                await DeleteLinkAsync(ct);
             await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], "", ct);
         }
     }
 
-    private bool HasLinkNeighbor() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/arp")
+    private bool HasLinkNeighbor() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/arp")
         .Contains($"\n{LinkNeighbor} ", StringComparison.Ordinal);
 
     /// <summary>The default route follows the header. The rest of the table grows with the number of tasks.</summary>
-    private bool HasDefaultRoute() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/route", maxLines: 2)
+    private bool HasDefaultRoute() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/route", maxLines: 2)
         .Contains("\nup0\t00000000\t", StringComparison.Ordinal);
 
     /// <summary>Also true if the owner's data directory is gone, because that daemon will not return.</summary>
@@ -199,7 +199,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         await programs.RunAsync(netns.Path, SetSysctls, RouterSettings, ct);
         await programs.RunAsync(netns.Path, Ip, $"""
             link set lo up
-            addr replace {OverlayAddresses.Names}/32 dev lo
+            addr replace {OverlayAddresses.DnsAddress}/32 dev lo
             addr replace {OverlayAddresses.Router4}/30 dev up0
             link set up0 up
 
@@ -265,13 +265,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private sealed record Device(string Alias, bool IsUp);
 }
 
-/// <param name="Stands">the router exists, with everything that was connected to it</param>
+/// <param name="Exists">the router exists, with everything that was connected to it</param>
 /// <param name="IsUp">its interface to the host is up</param>
 /// <param name="Link">its <see cref="DataLink"/>; empty if incomplete; null if missing</param>
-internal sealed record RouterObservation(bool Stands, bool IsUp, string? Link);
+internal sealed record RouterObservation(bool Exists, bool IsUp, string? Link);
 
 /// <summary>The chains and routes that a previous daemon left in a router.</summary>
-internal sealed record RouterRemains(ImmutableArray<string> Chains, SortedDictionary<string, LinkEntry> Links);
+internal sealed record RouterLeftovers(ImmutableArray<string> Chains, SortedDictionary<string, LinkEntry> Links);
 
 /// <summary>The VXLAN device that connects the routers of all nodes.</summary>
 /// <param name="Self">number of this node</param>

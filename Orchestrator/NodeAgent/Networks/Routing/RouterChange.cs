@@ -25,7 +25,7 @@ internal sealed record RouterChange(
 
         var former = before.Chains.Keys.Where(name => !after.Chains.ContainsKey(name)).ToLookup(IsOfNetwork);
         foreach (var name in former[false])
-            rules.Append(End(name));
+            rules.Append(DeleteChain(name));
         return new RouterChange(
             Adds(before.Forwarding, after.Forwarding), Adds(before.Links, after.Links), rules.ToString(),
             Deletes(before.Links, after.Links), [.. former[true]]);
@@ -51,7 +51,7 @@ internal sealed record RouterChange(
     }
 
     /// <summary>Removes a chain, for <c>nft -f</c>. Fails while the chain is referenced.</summary>
-    internal static string End(string chain) => $"flush chain inet sn {chain}\ndelete chain inet sn {chain}\n";
+    internal static string DeleteChain(string chain) => $"flush chain inet sn {chain}\ndelete chain inet sn {chain}\n";
 
     private static bool IsOfNetwork(string chain) => chain.StartsWith("net_", StringComparison.Ordinal);
 
@@ -77,11 +77,11 @@ internal sealed record RouterChange(
     private static string Adds(SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
         string.Concat(after
             .Where(entry => !before.TryGetValue(entry.Key, out var old) || old != entry.Value)
-            .Select(entry => entry.Value.Make + "\n"));
+            .Select(entry => entry.Value.Create + "\n"));
 
     private static string Deletes(
         SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
         string.Concat(before
             .Where(entry => !after.ContainsKey(entry.Key))
-            .Select(entry => entry.Value.Undo + "\n"));
+            .Select(entry => entry.Value.Delete + "\n"));
 }

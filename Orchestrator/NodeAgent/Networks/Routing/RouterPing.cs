@@ -13,7 +13,7 @@ internal readonly record struct Echo(int Node, int Bytes);
 /// <summary>Pings the router namespaces of other nodes, over the path that tasks' packets take.</summary>
 internal static class RouterPing
 {
-    internal const int Shortest = Headers + 8;
+    internal const int MinBytes = Headers + 8;
 
     private const int IpHeader = 20;
     private const int Headers = IpHeader + 8;
@@ -27,7 +27,7 @@ internal static class RouterPing
     /// <param name="tries">more than 1 to tolerate packet loss</param>
     /// <returns>the requests that got a reply</returns>
     /// <exception cref="NetworkException">no socket can be opened in the namespace</exception>
-    internal static async Task<HashSet<Echo>> AskAsync(
+    internal static async Task<HashSet<Echo>> SendAsync(
         string netns, IEnumerable<Echo> requests, int tries, TimeProvider time, CancellationToken ct)
     {
         using var socket = NamespaceThread.OpenSocket(netns, SocketType.Raw);

@@ -75,7 +75,7 @@ internal static class RouterRules
     /// While the link to other nodes is missing, drops their traffic instead of rejecting it, so that clients retry.
     /// Reapplying the rules removes this one.
     /// </summary>
-    internal const string Patience = "insert rule inet sn gone oifname \"up0\" meta mark != 0x20000 drop\n";
+    internal const string DropWithoutLink = "insert rule inet sn gone oifname \"up0\" meta mark != 0x20000 drop\n";
 
     private const string Chains = $$"""
         table inet sn {

@@ -24,14 +24,14 @@ internal sealed record RouterState(
     /// <param name="mesh">null if no connection goes through the mesh</param>
     internal static RouterState Of(
         NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
-        MeshDiversion? mesh = null)
+        MeshRedirect? mesh = null)
     {
         var state = new RouterState(
             new(StringComparer.Ordinal), new(RuleElement.Order), new(StringComparer.Ordinal),
             new(StringComparer.Ordinal));
         foreach (var node in view.Nodes.Values)
             state.AddNode(node, view);
-        var local = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
+        var local = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
         foreach (var network in local.Values)
             state.AddNetwork(network);
         foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
@@ -39,12 +39,12 @@ internal sealed record RouterState(
 
         var serving = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
         foreach (var service in view.Services.Values)
-            state.AddService(service, serving[service.Id], view, local, mesh ?? MeshDiversion.None);
+            state.AddService(service, serving[service.Id], view, local, mesh ?? MeshRedirect.None);
         foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
             state.AddPrimary(route);
         state.AddSynDrops(view);
         if (!view.Names.IsEmpty)
-            state.AddNames(view, local, mesh ?? MeshDiversion.None);
+            state.AddNames(view, local, mesh ?? MeshRedirect.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port, view);
         foreach (var former in FormerEntries(view).ToLookup(entry => entry.Value, entry => entry.Key))
@@ -74,7 +74,7 @@ internal sealed record RouterState(
 
     /// <returns>the commands for <c>ip -batch</c></returns>
     internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
-        addresses.Select(address => Links.Remove($"route {address}", out var link) ? link.Undo + "\n" : ""));
+        addresses.Select(address => Links.Remove($"route {address}", out var link) ? link.Delete + "\n" : ""));
 
     private void AddNode(RoutedNode node, NetworkView view)
     {
@@ -91,7 +91,7 @@ internal sealed record RouterState(
         foreach (var hop in new[] { OverlayAddresses.Hop4(number), OverlayAddresses.Hop6(number) })
             Links[$"neigh {hop}"] = new LinkEntry(
                 $"neigh replace {hop} lladdr {mac} dev vx0 nud permanent", $"neigh del {hop} dev vx0");
-        var end = DataPlan.EndpointOf(node, address, view);
+        var end = DataTransport.EndpointOf(node, address, view);
         Forwarding[mac] = new LinkEntry(
             $"fdb replace {mac} dev vx0 dst {end.Address} port {end.Port} self permanent",
             $"fdb del {mac} dev vx0 dst {end.Address} port {end.Port} self");
@@ -129,7 +129,7 @@ internal sealed record RouterState(
 
     private void AddService(
         RoutedService service, IEnumerable<RoutedTask> serving, NetworkView view,
-        Dictionary<NetworkId, RoutedNetwork> local, MeshDiversion mesh)
+        Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
     {
         var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
         var backends = starting is null ? serving : serving.DefaultIfEmpty(starting);
@@ -140,7 +140,7 @@ internal sealed record RouterState(
     }
 
     private void AddVirtual(
-        RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self, MeshDiversion mesh)
+        RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self, MeshRedirect mesh)
     {
         var targets = Targets(serving, endpoint.Network);
         foreach (var text in new[] { endpoint.Address, endpoint.Address6 })
@@ -156,8 +156,8 @@ internal sealed record RouterState(
                     Chains[chain] = diverted;
                 else
                     Chains[chain] = diverted + Dnat("", Protocol(address), service.BySource
-                        ? Rotation.BySource(own, Protocol(address))
-                        : Rotation.RoundRobin(own, $"{self} {chain}"));
+                        ? Balancing.BySource(own, Protocol(address))
+                        : Balancing.RoundRobin(own, $"{self} {chain}"));
                 Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
             }
     }
@@ -189,7 +189,7 @@ internal sealed record RouterState(
 
     private static string VirtualChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
 
-    private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, MeshDiversion mesh)
+    private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
     {
         var backends = new NameBackends(view);
         foreach (var name in view.Names.Values)
@@ -239,7 +239,7 @@ internal sealed record RouterState(
     private static Dictionary<IPAddress, ServiceId> FormerEntries(NetworkView view)
     {
         var former = new Dictionary<IPAddress, ServiceId>();
-        foreach (var task in view.Former)
+        foreach (var task in view.RemovedTasks)
             foreach (var address in EntriesOf(task))
                 former[address] = task.Service;
         foreach (var task in view.Tasks.Values)
@@ -261,7 +261,7 @@ internal sealed record RouterState(
         {
             var chain = $"former_{former.Key}_{targets.Key}";
             Chains[chain] = Dnat("", Protocol(targets.First()),
-                Rotation.RoundRobin([.. targets.Select(target => $"{target}")], $"{self} {chain}"));
+                Balancing.RoundRobin([.. targets.Select(target => $"{target}")], $"{self} {chain}"));
             foreach (var address in former.Where(address => Family(address) == targets.Key))
                 Elements.Add(new RuleElement($"inet sn former{targets.Key}", $"{address}", $"goto {chain}"));
         }
@@ -269,7 +269,7 @@ internal sealed record RouterState(
 
     private void AddLocal(LocalPort port)
     {
-        foreach (var (entry, target) in port.Ways())
+        foreach (var (entry, target) in port.Mappings())
         {
             var family = Family(entry);
             var protocol = ProtocolName.Of(port.Key.Protocol);
@@ -284,9 +284,9 @@ internal sealed record RouterState(
     private static string Translation(string[] targets, int family, string protocol, bool bySource, string node)
     {
         var ip = family == 4 ? "ip" : "ip6";
-        var to = bySource ? Rotation.BySource(targets, ip) : Rotation.RoundRobin(targets, node);
+        var to = bySource ? Balancing.BySource(targets, ip) : Balancing.RoundRobin(targets, node);
         if (targets.Length == 1)
-            to = Rotation.OnlyEndpoint(to);
+            to = Balancing.OnlyEndpoint(to);
         return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);
     }
 
@@ -334,6 +334,6 @@ internal readonly record struct RuleElement(string Set, string Key, string Value
 }
 
 /// <summary>The <c>ip</c> or <c>bridge</c> commands that create and remove an entry.</summary>
-/// <param name="Make">the idempotent create command; empty for an entry that was found in the kernel</param>
+/// <param name="Create">the idempotent create command; empty for an entry that was found in the kernel</param>
 /// <param name="Hop">the next hop of a route to a task; empty for anything else</param>
-internal readonly record struct LinkEntry(string Make, string Undo, string Hop = "");
+internal readonly record struct LinkEntry(string Create, string Delete, string Hop = "");

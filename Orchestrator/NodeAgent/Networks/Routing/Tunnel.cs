@@ -45,7 +45,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
     {
         var existing = devices.FirstOrDefault(device => device.Name == settings.TunnelDevice);
         _legacy = null;
-        if (!DataPlan.Encrypts(view))
+        if (!DataTransport.Encrypts(view))
         {
             if (existing is not null)
                 await RemoveAsync(devices, ct);
@@ -53,13 +53,13 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         }
         if (existing is null)
             await CreateAsync(ct);
-        var configuration = DataPlan.Configuration(view, ReadKey().Trim());
+        var configuration = DataTransport.Configuration(view, ReadKey().Trim());
         await programs.RunAsync(
             settings.HostNetns, ["wg", "syncconf", settings.TunnelDevice, "/dev/stdin"], configuration, ct);
         var family = local.AddressFamily;
         var own = $"{TunnelAddresses.OnHost(view.Self, family)}/{TunnelAddresses.HostRange(family).PrefixLength}";
         await IpAsync(family, $"""
-            link set {settings.TunnelDevice} mtu {mtu - DataPlan.Overhead} up
+            link set {settings.TunnelDevice} mtu {mtu - DataTransport.Overhead} up
             addr replace {own} dev {settings.TunnelDevice}
             route replace local default dev {settings.TunnelDevice} table {RoutingTable}
             """, ct);

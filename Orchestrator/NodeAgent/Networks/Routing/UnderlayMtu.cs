@@ -14,21 +14,21 @@ internal static partial class UnderlayMtu
     /// <summary>An unreachable node fails only its own line.</summary>
     private static readonly ImmutableArray<string> Ip = ["sh", "-c", "ip -force -batch - || true"];
 
-    /// <param name="space">path of the host's network namespace</param>
-    /// <param name="own">this node's address; behind NAT no device has it</param>
+    /// <param name="netns">path of the host's network namespace</param>
+    /// <param name="local">this node's address; behind NAT no device has it</param>
     internal static async Task<int> ReadAsync(
-        NetworkPrograms programs, string space, NetworkView view, IPAddress own, ImmutableArray<HostDevice> devices,
+        NetworkPrograms programs, string netns, NetworkView view, IPAddress local, ImmutableArray<HostDevice> devices,
         CancellationToken ct)
     {
-        var holder = devices.FirstOrDefault(device => device.Addresses.Contains(own));
-        var from = holder is null ? "" : $" from {own}";
+        var holder = devices.FirstOrDefault(device => device.Addresses.Contains(local));
+        var from = holder is null ? "" : $" from {local}";
 
         // With fibmatch, the result has all next hops, and no learned path MTU, which is transient.
         var queries = view.Nodes.Values
             .Select(node => IPAddress.TryParse(node.Address, out var address) ? address : null)
-            .Where(address => address?.AddressFamily == own.AddressFamily)
+            .Where(address => address?.AddressFamily == local.AddressFamily)
             .Select(address => $"route get fibmatch {address}{from}\n");
-        var routes = await programs.RunAsync(space, Ip, string.Concat(queries), ct);
+        var routes = await programs.RunAsync(netns, Ip, string.Concat(queries), ct);
         var used = Device().Matches(routes).Select(match => match.Groups[1].Value).ToHashSet();
         return Metric().Matches(routes).Select(match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture))
             .Concat(devices.Where(device => used.Contains(device.Name)).Select(device => device.Mtu))

@@ -34,9 +34,9 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
     internal static VethPair OfContainer(string endpoint, int host, Attachment attachment) =>
         new(OuterName(endpoint), InnerName(endpoint), host, attachment);
 
-    /// <param name="place">the index among the task's networks, from 0</param>
-    internal static VethPair OfProcess(TaskId task, int place, int pid, Attachment attachment) =>
-        new(OuterName(task) + place.ToString("00", CultureInfo.InvariantCulture), $"eth{place}", pid, attachment);
+    /// <param name="index">the index among the task's networks, from 0</param>
+    internal static VethPair OfProcess(TaskId task, int index, int pid, Attachment attachment) =>
+        new(OuterName(task) + index.ToString("00", CultureInfo.InvariantCulture), $"eth{index}", pid, attachment);
 
     internal static string OuterName(string endpoint) => Prefix + endpoint[..IdLength];
 
@@ -79,7 +79,7 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
     }
 
     /// <summary>For <c>ip -batch</c> in the namespace of a process.</summary>
-    internal string Inside()
+    internal string InnerCommands()
     {
         var (a, text) = (Attachment, new StringBuilder());
         text.AppendLine("link set lo up");
@@ -88,14 +88,14 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
         text.AppendLine($"route replace {a.Gateway}/32 dev {Inner}");
         foreach (var subnet in a.ExtraSubnets.Prepend(a.Subnet))
             text.AppendLine($"route replace {subnet} via {a.Gateway} dev {Inner}");
-        if (a.IsGate)
+        if (a.HasDefaultRoute)
             text.AppendLine($"route replace default via {a.Gateway} dev {Inner}");
         if (a.Address6 is null)
             return text.ToString();
         text.AppendLine($"addr replace {a.Address6}/128 dev {Inner} nodad");
         text.AppendLine($"route replace {a.Gateway6}/128 dev {Inner}");
         text.AppendLine($"route replace {a.Subnet6} via {a.Gateway6} dev {Inner}");
-        if (a.IsGate)
+        if (a.HasDefaultRoute)
             text.AppendLine($"route replace default via {a.Gateway6} dev {Inner}");
         return text.ToString();
     }
@@ -104,12 +104,12 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
 
     /// <summary>The source addresses that the task may use.</summary>
     private IEnumerable<IPAddress> AllowedSources() =>
-        new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>().Concat(Attachment.Others);
+        new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>().Concat(Attachment.OtherAddresses);
 
     /// <summary>Omits the optional fields if they do not fit, as for a task on many networks.</summary>
     private string Alias()
     {
-        var whole = Attachment.ToString();
-        return whole.Length <= MaxAliasBytes ? whole : (Attachment with { Others = [], ExtraSubnets = [] }).ToString();
+        var full = Attachment.ToString();
+        return full.Length <= MaxAliasBytes ? full : (Attachment with { OtherAddresses = [], ExtraSubnets = [] }).ToString();
     }
 }

@@ -8,19 +8,19 @@ internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
 {
     /// <inheritdoc cref="IContainerRuntime.ExecuteAsync"/>
     public async Task<ExecResult> RunAsync(
-        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
-        var wanted = new Engine.ContainerExecCreateParameters
+        var parameters = new Engine.ContainerExecCreateParameters
         {
             Cmd = [.. command], AttachStdout = true, AttachStderr = true,
         };
-        var id = (await client.AskAsync(
-            (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, wanted, token), ct)).ID;
+        var id = (await client.RequestAsync(
+            (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, parameters, token), ct)).ID;
         var output = new OutputTail();
-        using var stream = await client.AskAsync(
+        using var stream = await client.RequestAsync(
             (docker, token) => docker.Exec.StartContainerExecAsync(id, new(), token), ct);
-        var hasEnded = await ReadAsync(stream, output, limit, ct);
-        var exec = await client.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(id, token), ct);
+        var hasEnded = await ReadAsync(stream, output, timeout, ct);
+        var exec = await client.RequestAsync((docker, token) => docker.Exec.InspectContainerExecAsync(id, token), ct);
         if (hasEnded && !exec.Running)
             return new ExecResult((int?)exec.ExitCode, output.Text);
         // The engine cannot stop an exec, and hung commands would accumulate in the container.
@@ -32,26 +32,26 @@ internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
     /// <summary>Docker.DotNet's stream ignores a read's cancellation token, so it is closed instead.</summary>
     /// <returns>false on timeout</returns>
     private async Task<bool> ReadAsync(
-        MultiplexedStream stream, OutputTail output, TimeSpan limit, CancellationToken ct)
+        MultiplexedStream stream, OutputTail output, TimeSpan timeout, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
-        await using var closing = either.Token.Register(stream.Dispose);
+        using var timer = new CancellationTokenSource(timeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        await using var closing = linked.Token.Register(stream.Dispose);
         var buffer = new byte[4096];
         try
         {
-            while (await stream.ReadOutputAsync(buffer, 0, buffer.Length, either.Token) is { EOF: false } read)
+            while (await stream.ReadOutputAsync(buffer, 0, buffer.Length, linked.Token) is { EOF: false } read)
                 output.Add(buffer.AsSpan(0, read.Count));
-            return !either.IsCancellationRequested;
+            return !linked.IsCancellationRequested;
         }
-        catch (Exception) when (either.IsCancellationRequested)
+        catch (Exception) when (linked.IsCancellationRequested)
         {
             ct.ThrowIfCancellationRequested();
             return false;
         }
         catch (IOException e)
         {
-            throw client.Lost(e);
+            throw client.ConnectionLost(e);
         }
     }
 }

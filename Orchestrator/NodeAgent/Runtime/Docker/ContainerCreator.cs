@@ -15,7 +15,7 @@ internal sealed partial class ContainerCreator(
     /// <summary>A busy disk or a volume plugin may be slow.</summary>
     private static readonly TimeSpan CreateTimeout = TimeSpan.FromSeconds(50);
 
-    private readonly ImageSupply _images = new(client, time, images);
+    private readonly ImageFetcher _images = new(client, time, images);
     private readonly SharedContainers _sources = new(client, cluster);
     private readonly NetworkJoins _joins = new(client);
     private readonly EngineVolumes _volumes = new(client, cluster);
@@ -44,16 +44,16 @@ internal sealed partial class ContainerCreator(
             await _sources.FindAsync(task.Shared, ct);
         }
         await _images.RefreshAsync(task, ct);
-        if (ImageUser.Matters(task) || VolumeSetup.Matters(task))
+        if (ImageUser.IsNeeded(task) || VolumeSetup.IsNeeded(task))
             body.Image = await _images.FetchAsync(task, ct); // a missing image must leave no volume
-        if (ImageUser.Matters(task))
-            body.User = ImageUser.Resolve(task, await client.AskAsync(
+        if (ImageUser.IsNeeded(task))
+            body.User = ImageUser.Resolve(task, await client.RequestAsync(
                 (docker, token) => docker.Images.InspectImageAsync(body.Image!, token), ct));
         var sources = await _sources.FindAsync(task.Shared, ct); // some may have gone during a pull
-        ContainerMapper.Share(body.HostConfig!, sources);
+        ContainerMapper.AddShared(body.HostConfig!, sources);
         Dictionary<string, EndpointSettings> joins = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
-            joins = ContainerMapper.Join(body, task.Networks, await Networks.MakeAsync(task.Networks, ct), api);
+            joins = ContainerMapper.AddNetworks(body, task.Networks, await Networks.CreateAsync(task.Networks, ct), api);
         await _volumes.RequireAsync(task, ct);
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
         var volumes = await _setup.LocateAsync(task, ct);
@@ -90,7 +90,7 @@ internal sealed partial class ContainerCreator(
             var current = await _sources.FindAsync(task.Shared, ct);
             if (current.Select(source => source.Id).SequenceEqual(sources.Select(source => source.Id)))
                 throw;
-            throw new RuntimeException(RuntimeFailure.NotYet,
+            throw new RuntimeException(RuntimeFailure.Pending,
                 $"a container whose network or volumes this task shares was just replaced: {e.Message}", e);
         }
     }
@@ -102,12 +102,12 @@ internal sealed partial class ContainerCreator(
         {
             try
             {
-                return await CreateNowAsync(body, ct);
+                return await SendCreateAsync(body, ct);
             }
             catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
             {
                 body.Image = await _images.FetchAsync(task, ct);
-                return await CreateNowAsync(body, ct);
+                return await SendCreateAsync(body, ct);
             }
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.Conflict)
@@ -116,10 +116,10 @@ internal sealed partial class ContainerCreator(
         }
     }
 
-    private async Task<string> CreateNowAsync(CreateContainerParameters body, CancellationToken ct)
+    private async Task<string> SendCreateAsync(CreateContainerParameters body, CancellationToken ct)
     {
         await Logs.ApplyAsync(body, ct);
-        var created = await client.AskAsync(
+        var created = await client.RequestAsync(
             (docker, token) => docker.Containers.CreateContainerAsync(body, token), CreateTimeout, ct);
         foreach (var warning in created.Warnings ?? [])
             LogWarning(body.Name!, warning);
@@ -152,7 +152,7 @@ internal sealed partial class ContainerCreator(
         var mounts = task.Container.Mounts.RemoveAll(mount => mount.Volume?.Driver is not { Name.Length: > 0 });
         if (mounts.IsEmpty)
             return;
-        var existing = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
+        var existing = await client.RequestAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
         foreach (var (mount, volume) in mounts.Join(
             existing.Volumes ?? [], mount => mount.Source, volume => volume.Name, (mount, volume) => (mount, volume)))
         {

@@ -30,7 +30,7 @@ internal static class ContainerLabels
         labels[LabelNames.TaskId] = task.TaskId.Value;
         labels[LabelNames.Namespace] = Namespaces.FromStored(task.Namespace);
         labels.Remove(LabelNames.Tty);
-        labels.Remove(LabelNames.Joins);
+        labels.Remove(LabelNames.PendingNetworks);
         if (task.Container.Tty)
             labels[LabelNames.Tty] = "true";
         return labels.ToImmutable();

@@ -12,26 +12,26 @@ internal sealed class ContainerLogReader(EngineClient client)
         ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
     {
         var lines = Enumerable.Range(0, StreamKinds).Select(_ => new LineAssembler(container.TaskId)).ToArray();
-        await foreach (var piece in PiecesAsync(container, options, ct))
+        await foreach (var message in ReadMessagesAsync(container, options, ct))
         {
-            foreach (var line in lines[(int)piece.Stream].Add(piece))
+            foreach (var line in lines[(int)message.Stream].Add(message))
                 yield return line;
         }
         foreach (var line in lines.SelectMany(stream => stream.Finish()))
             yield return line;
     }
 
-    private async IAsyncEnumerable<LogPiece> PiecesAsync(
+    private async IAsyncEnumerable<EngineLogEntry> ReadMessagesAsync(
         ContainerObservation container, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
     {
         await using var stream = await client.OpenAsync($"containers/{container.ContainerId}/logs{Query(options)}", ct);
         var pipe = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true));
         try
         {
-            var pieces = container.Tty ? LogTerminal.ReadAsync(pipe, ct) : LogFrames.ReadAsync(pipe, ct);
-            await using var each = pieces.GetAsyncEnumerator(ct);
-            while (await NextAsync(each, ct))
-                yield return each.Current;
+            var messages = container.Tty ? LogTerminal.ReadAsync(pipe, ct) : LogFrames.ReadAsync(pipe, ct);
+            await using var enumerator = messages.GetAsyncEnumerator(ct);
+            while (await NextAsync(enumerator, ct))
+                yield return enumerator.Current;
         }
         finally
         {
@@ -39,16 +39,16 @@ internal sealed class ContainerLogReader(EngineClient client)
         }
     }
 
-    private async ValueTask<bool> NextAsync(IAsyncEnumerator<LogPiece> pieces, CancellationToken ct)
+    private async ValueTask<bool> NextAsync(IAsyncEnumerator<EngineLogEntry> messages, CancellationToken ct)
     {
         try
         {
-            return await pieces.MoveNextAsync();
+            return await messages.MoveNextAsync();
         }
         catch (Exception e) when (e is IOException or HttpRequestException or InvalidDataException)
         {
             ct.ThrowIfCancellationRequested();
-            throw client.Lost(e);
+            throw client.ConnectionLost(e);
         }
     }
 

@@ -32,8 +32,8 @@ internal static class ContainerMapper
             StopSignal = spec.StopSignal,
             StopTimeout = spec.StopGracePeriod is { } grace ? TimeSpan.FromSeconds(WholeSeconds(grace)) : null,
             Healthcheck = spec.Health is { } health ? Map(health) : null,
-            ExposedPorts = ExposedPorts([.. task.HostPorts, .. SharesNetwork(task) ? [] : task.OwnPorts]),
-            HostConfig = Host(task, api),
+            ExposedPorts = ExposedPorts([.. task.HostPorts, .. SharesNetwork(task) ? [] : task.NetworkPorts]),
+            HostConfig = MapHostConfig(task, api),
         };
         TaskDomain.AddTo(body, task);
         return EngineSecurity.AddTo(body, task);
@@ -41,7 +41,7 @@ internal static class ContainerMapper
 
     /// <param name="names">the networks' names in the engine</param>
     /// <returns>the networks that this engine can connect only after the container is created</returns>
-    public static Dictionary<string, Engine.EndpointSettings> Join(
+    public static Dictionary<string, Engine.EndpointSettings> AddNetworks(
         Engine.CreateContainerParameters body,
         ImmutableArray<RuntimeNetwork> networks,
         ImmutableArray<string> names,
@@ -57,7 +57,7 @@ internal static class ContainerMapper
         first.GwPriority = 1;
         if (api < ManyNetworksApi)
         {
-            body.Labels![LabelNames.Joins] = NetworkJoins.Write(others);
+            body.Labels![LabelNames.PendingNetworks] = NetworkJoins.Write(others);
             return others;
         }
         foreach (var (name, endpoint) in others)
@@ -79,7 +79,7 @@ internal static class ContainerMapper
     }
 
     /// <summary>Adds the network and volumes that the container shares with other containers.</summary>
-    public static void Share(Engine.HostConfig host, IReadOnlyList<SharedContainer> sources)
+    public static void AddShared(Engine.HostConfig host, IReadOnlyList<SharedContainer> sources)
     {
         foreach (var (dependency, container, mounts) in sources)
         {
@@ -110,7 +110,7 @@ internal static class ContainerMapper
     public static int WholeSeconds(TimeSpan grace) =>
         (int)Math.Clamp(Math.Ceiling(grace.TotalSeconds), 0, int.MaxValue);
 
-    private static Engine.HostConfig Host(RuntimeTask task, Version api)
+    private static Engine.HostConfig MapHostConfig(RuntimeTask task, Version api)
     {
         var spec = task.Container;
         var dns = task.ResolverFile.Length == 0 ? spec.Dns : GatewayDns(task);

@@ -13,7 +13,7 @@ internal sealed class ContainerProcesses
     {
         if (_hasFound || container.Pid == 0)
             return;
-        if (GroupsOf(container.Pid).Contains(container.ContainerId, StringComparison.Ordinal))
+        if (CgroupsOf(container.Pid).Contains(container.ContainerId, StringComparison.Ordinal))
             _hasFound = true;
         else
             _hasMissed = true;
@@ -27,11 +27,11 @@ internal sealed class ContainerProcesses
         var dead = containerIds.ToHashSet(StringComparer.Ordinal);
         foreach (var process in ProcFiles.All().TakeWhile(_ => dead.Count > 0))
         {
-            var groups = GroupsOf(process.Pid);
+            var groups = CgroupsOf(process.Pid);
             dead.RemoveWhere(id => groups.Contains(id, StringComparison.Ordinal));
         }
         return dead;
     }
 
-    private static string GroupsOf(int pid) => ProcFiles.TryRead($"/proc/{pid}/cgroup");
+    private static string CgroupsOf(int pid) => ProcFiles.TryRead($"/proc/{pid}/cgroup");
 }

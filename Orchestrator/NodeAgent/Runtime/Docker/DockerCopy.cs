@@ -90,7 +90,7 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         var (separator, end) = ("", new ArchiveEnd());
         while (await channel.ReceiveAsync(ct) is { Kind: TaskFrameKind.Data, Payload: var payload })
         {
-            var data = filter?.Pass(payload.Span) ?? payload;
+            var data = filter?.Transform(payload.Span) ?? payload;
             if (data.IsEmpty)
                 continue;
             end.Add(data.Span);

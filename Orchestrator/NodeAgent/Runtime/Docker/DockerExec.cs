@@ -38,7 +38,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             DetachKeys = DetachKeys,
         };
         var warning = await OrphanWarning.FindAsync(engine, containerId, request, ct);
-        _id = (await engine.AskAsync(
+        _id = (await engine.RequestAsync(
             (docker, token) => docker.Exec.CreateContainerExecAsync(containerId, parameters, token), ct)).ID;
         var body = request.Tty ? $$"""{"Tty":true,"ConsoleSize":[{{request.Rows}},{{request.Columns}}]}""" : "{}";
         using var exchange = await EngineExchange.SendAsync(
@@ -57,7 +57,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
             if (await FindProcessAsync(CancellationToken.None) is { } process)
-                await process.EndAsync(time);
+                await process.StopAsync(time);
             throw;
         }
     }
@@ -163,7 +163,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         var size = new Engine.ContainerResizeParameters { Width = columns, Height = rows };
         try
         {
-            await engine.AskAsync((docker, token) => docker.Exec.ResizeExecTtyAsync(_id, size, token), ct);
+            await engine.RequestAsync((docker, token) => docker.Exec.ResizeExecTtyAsync(_id, size, token), ct);
         }
         catch (RuntimeException)
         {
@@ -178,7 +178,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         try
         {
             var start = time.GetTimestamp();
-            while (!_hasStarted && time.GetElapsedTime(start) < engine.AnswerTimeout)
+            while (!_hasStarted && time.GetElapsedTime(start) < engine.ResponseTimeout)
             {
                 var exec = await InspectAsync(ct);
                 if (DockerTaskAccess.ProcessOf(containerId, (int)exec.Pid) is { } leader)
@@ -206,8 +206,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             if (isTerminal && time.GetElapsedTime(start) > TerminalGrace)
             {
                 if (await FindProcessAsync(ct) is { IsRunning: true } process)
-                    await process.EndAsync(time);
-                if (time.GetElapsedTime(start) > TerminalGrace + engine.AnswerTimeout)
+                    await process.StopAsync(time);
+                if (time.GetElapsedTime(start) > TerminalGrace + engine.ResponseTimeout)
                     throw new RuntimeException(
                         RuntimeFailure.Rejected, "the Docker engine closed the terminal, but the command still runs");
             }
@@ -215,7 +215,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
         // Some engines report a detach as an exit with code 126, and leave the command running.
         if (isTerminal && HasStarted(exec) && await FindProcessAsync(ct) is { IsRunning: true } detached)
-            await detached.EndAsync(time);
+            await detached.StopAsync(time);
         return HasStarted(exec) && (int?)exec.ExitCode is { } code
             ? code
             : throw new RuntimeException(RuntimeFailure.Rejected, "the Docker engine did not start the command");
@@ -225,5 +225,5 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
     private static bool HasStarted(Engine.ContainerExecInspectResponse exec) => exec.Pid > 0 || exec.ExitCode > 0;
 
     private Task<Engine.ContainerExecInspectResponse> InspectAsync(CancellationToken ct) =>
-        engine.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(_id, token), ct);
+        engine.RequestAsync((docker, token) => docker.Exec.InspectContainerExecAsync(_id, token), ct);
 }

@@ -7,7 +7,7 @@ public readonly record struct DockerProbe(bool Usable, string Reason)
     /// Long, because the result permanently selects the host's runtime, and an engine that has just started first
     /// queries the versions of its components.
     /// </summary>
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
 
     /// <param name="endpoint"><c>unix:///path</c></param>
     public static async Task<DockerProbe> CheckAsync(string endpoint, TimeProvider time, CancellationToken ct)
@@ -15,7 +15,7 @@ public readonly record struct DockerProbe(bool Usable, string Reason)
         try
         {
             using var client =
-                new EngineClient(DockerEndpoint.Parse(endpoint), time) { AnswerTimeout = AnswerTimeout };
+                new EngineClient(DockerEndpoint.Parse(endpoint), time) { ResponseTimeout = ResponseTimeout };
             var version = await client.NegotiateAsync(ct);
             return new DockerProbe(true, $"a Docker engine is available at {endpoint} with API {version}");
         }

@@ -45,8 +45,8 @@ public sealed class DockerRuntime(
     private readonly EngineShutdown _shutdown = new(client, time);
     private readonly EngineVolumes _volumes = new(client, cluster);
     private long _hostMemory;
-    private NodeDescription? _described;
-    private long? _imagesRead;
+    private NodeDescription? _description;
+    private long? _imagesReadAt;
     private ImmutableArray<string> _images = [];
     private ImmutableArray<EngineVolume> _inventory = [];
     private ImmutableArray<string> _managedDrivers = [];
@@ -65,17 +65,17 @@ public sealed class DockerRuntime(
     /// </summary>
     public async Task<NodeDescription> DescribeAsync(CancellationToken ct)
     {
-        if (_described is not { } known)
-            return _described = await ReadDescriptionAsync(ct);
-        using var patience = new CancellationTokenSource(DescribeTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        if (_description is not { } known)
+            return _description = await ReadDescriptionAsync(ct);
+        using var timeout = new CancellationTokenSource(DescribeTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            return _described = await ReadDescriptionAsync(either.Token);
+            return _description = await ReadDescriptionAsync(linked.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            await client.AskAsync((docker, token) => docker.System.PingAsync(token), ct);
+            await client.RequestAsync((docker, token) => docker.System.PingAsync(token), ct);
             return known;
         }
     }
@@ -91,7 +91,7 @@ public sealed class DockerRuntime(
             _owned.AddComplete(id);
             return id;
         }
-        catch (RuntimeException e) when (EngineFailures.RefusedPath(e, task.Container.Mounts) is { } path)
+        catch (RuntimeException e) when (EngineFailures.RejectedPath(e, task.Container.Mounts) is { } path)
         {
             throw new RuntimeException(e.Failure, e.Message, e.InnerException) { Details = new() { HostPath = path } };
         }
@@ -103,23 +103,23 @@ public sealed class DockerRuntime(
     {
         if (!_owned.IsComplete(containerId))
         {
-            var unknown = await FindAsync(containerId, ct) ?? throw Missing(containerId);
-            await _joins.CompleteAsync(unknown, ct);
+            var container = await FindAsync(containerId, ct) ?? throw NotFound(containerId);
+            await _joins.CompleteAsync(container, ct);
             _owned.AddComplete(containerId);
         }
         _creator.Subpaths.Prepare(containerId);
         try
         {
-            await StartNowAsync(containerId, ct);
+            await SendStartAsync(containerId, ct);
         }
         catch (RuntimeException e) when (e.Failure != RuntimeFailure.Unavailable)
         {
             var existing = await FindAsync(containerId, ct);
             if (existing is null or { State.Status: "removing" or "dead" })
-                throw Missing(containerId);
-            if (!await new StartFailureDiagnosis(client, _creator.Networks).MendAsync(existing, e, ct))
+                throw NotFound(containerId);
+            if (!await new StartFailureDiagnosis(client, _creator.Networks).RepairAsync(existing, e, ct))
                 throw;
-            await StartNowAsync(containerId, ct);
+            await SendStartAsync(containerId, ct);
         }
     }
 
@@ -130,7 +130,7 @@ public sealed class DockerRuntime(
         var seconds = ContainerMapper.WholeSeconds(grace);
         var stop = new Engine.ContainerStopParameters { WaitBeforeKillSeconds = (uint)seconds };
         // Docker.DotNet omits a 0, and the engine would then use the container's own stop timeout.
-        await EndAsync(
+        await StopOrRemoveAsync(
             (docker, token) => seconds == 0
                 ? KillAsync(docker, containerId, token)
                 : docker.Containers.StopContainerAsync(containerId, stop, token),
@@ -142,19 +142,19 @@ public sealed class DockerRuntime(
     {
         if (!await IsOwnedAsync(containerId, ct))
             return;
-        var whole = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = true };
-        await EndAsync(
-            (docker, token) => docker.Containers.RemoveContainerAsync(containerId, whole, token), ChangeTimeout, ct);
+        var options = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = true };
+        await StopOrRemoveAsync(
+            (docker, token) => docker.Containers.RemoveContainerAsync(containerId, options, token), ChangeTimeout, ct);
         _owned.Remove(containerId);
         _creator.Subpaths.Release(containerId);
         await _creator.Networks.ReleaseAsync(ct);
     }
 
     public async Task<ExecResult> ExecuteAsync(
-        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
         await RequireOwnedAsync(containerId, ct);
-        return await _commands.RunAsync(containerId, command, limit, ct);
+        return await _commands.RunAsync(containerId, command, timeout, ct);
     }
 
     public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
@@ -210,14 +210,14 @@ public sealed class DockerRuntime(
     public IReadOnlySet<string> FindDead(IEnumerable<string> containerIds) => _processes.FindDead(containerIds);
 
     public Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct) =>
-        _shutdown.HasEndedAsync(ended, ct);
+        _shutdown.EndedWithEngineAsync(ended, ct);
 
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
         await foreach (var hint in _events.WatchAsync(ct))
         {
             if (hint.ContainerId is null)
-                _creator.Logs.ForgetEngine();
+                _creator.Logs.ClearCache();
             yield return hint;
         }
     }
@@ -233,18 +233,18 @@ public sealed class DockerRuntime(
     public async Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
     {
         await RequireOwnedAsync(containerId, ct);
-        var once = new Engine.ContainerStatsParameters { Stream = false, OneShot = true };
-        var reading = new Engine.ContainerStatsResponse();
-        var listener = new Listener<Engine.ContainerStatsResponse>(stats => reading = stats);
-        await client.AskAsync(
-            (docker, token) => docker.Containers.GetContainerStatsAsync(containerId, once, listener, token), ct);
+        var parameters = new Engine.ContainerStatsParameters { Stream = false, OneShot = true };
+        var response = new Engine.ContainerStatsResponse();
+        var listener = new SyncProgress<Engine.ContainerStatsResponse>(stats => response = stats);
+        await client.RequestAsync(
+            (docker, token) => docker.Containers.GetContainerStatsAsync(containerId, parameters, listener, token), ct);
         if (_hostMemory == 0)
-            await InfoAsync(ct);
-        return StatsReader.Read(reading, _hostMemory);
+            await ReadInfoAsync(ct);
+        return StatsReader.Read(response, _hostMemory);
     }
 
-    public Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) =>
-        _creator.Networks.KeepAsync(networks, ct);
+    public Task ReconcileNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) =>
+        _creator.Networks.ReconcileAsync(networks, ct);
 
     public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
         _creator.Networks.FindAsync(engineId, ct);
@@ -272,10 +272,10 @@ public sealed class DockerRuntime(
     private async Task<NodeDescription> ReadDescriptionAsync(CancellationToken ct)
     {
         await ReadVolumesAsync(ct);
-        var description = InfoReader.Read(await InfoAsync(ct));
+        var description = InfoReader.Read(await ReadInfoAsync(ct));
         return description with
         {
-            Images = await ImagesAsync(ct),
+            Images = await GetImagesAsync(ct),
             Plugins = [.. description.Plugins.Union(_managedDrivers).Order(StringComparer.Ordinal)],
             Volumes = _inventory.IsEmpty ? null : new VolumeInventory { Volumes = _inventory },
         };
@@ -284,11 +284,11 @@ public sealed class DockerRuntime(
     private async Task ReadVolumesAsync(CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(VolumesTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            _inventory = await _volumes.ListAsync(either.Token);
-            _managedDrivers = await _volumes.ListManagedDriversAsync(either.Token);
+            _inventory = await _volumes.ListAsync(linked.Token);
+            _managedDrivers = await _volumes.ListManagedDriversAsync(linked.Token);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)
         {
@@ -300,11 +300,11 @@ public sealed class DockerRuntime(
     /// Refreshed rarely, because each change updates the node on all managers. Failures are ignored: the engine may
     /// still be able to run tasks.
     /// </summary>
-    private async Task<ImmutableArray<string>> ImagesAsync(CancellationToken ct)
+    private async Task<ImmutableArray<string>> GetImagesAsync(CancellationToken ct)
     {
-        if (_imagesRead is { } read && time.GetElapsedTime(read) < ImagesInterval)
+        if (_imagesReadAt is { } read && time.GetElapsedTime(read) < ImagesInterval)
             return _images;
-        _imagesRead = time.GetTimestamp();
+        _imagesReadAt = time.GetTimestamp();
         try
         {
             _images = ImageReader.Read(await (images?.ReconcileAsync(ListImagesAsync, ct) ?? ListImagesAsync(ct)));
@@ -317,15 +317,15 @@ public sealed class DockerRuntime(
     }
 
     private Task<IList<Engine.ImagesListResponse>> ListImagesAsync(CancellationToken ct) =>
-        client.AskAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesTimeout, ct);
+        client.RequestAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesTimeout, ct);
 
-    private async Task<Engine.SystemInfoResponse> InfoAsync(CancellationToken ct)
+    private async Task<Engine.SystemInfoResponse> ReadInfoAsync(CancellationToken ct)
     {
         var info = await client.GetInfoAsync(ct);
         _hostMemory = info.MemTotal;
-        _shutdown.NoteLiveRestore(info.LiveRestoreEnabled);
-        images?.NoteEngine(info);
-        _creator.Logs.NoteEngine(info);
+        _shutdown.SetLiveRestore(info.LiveRestoreEnabled);
+        images?.SetEngineInfo(info);
+        _creator.Logs.SetEngineInfo(info);
         return info;
     }
 
@@ -340,17 +340,17 @@ public sealed class DockerRuntime(
         return details;
     }
 
-    private async Task StartNowAsync(string containerId, CancellationToken ct)
+    private async Task SendStartAsync(string containerId, CancellationToken ct)
     {
         try
         {
-            await client.AskAsync(
+            await client.RequestAsync(
                 (docker, token) => docker.Containers.StartContainerAsync(containerId, null, token), ChangeTimeout, ct);
         }
         catch (RuntimeException e) when (e.Failure == RuntimeFailure.NotFound)
         {
             // The missing object may be a network or a driver, rather than the container.
-            throw new RuntimeException(RuntimeFailure.NotYet, e.Message, e.InnerException);
+            throw new RuntimeException(RuntimeFailure.Pending, e.Message, e.InnerException);
         }
     }
 
@@ -367,12 +367,12 @@ public sealed class DockerRuntime(
     }
 
     /// <summary>Runs a stop or remove call. A missing container is success; any other error is retryable.</summary>
-    private async Task EndAsync(
-        Func<IDockerClient, CancellationToken, Task> end, TimeSpan patience, CancellationToken ct)
+    private async Task StopOrRemoveAsync(
+        Func<IDockerClient, CancellationToken, Task> call, TimeSpan timeout, CancellationToken ct)
     {
         try
         {
-            await client.RemoveAsync(end, patience, ct);
+            await client.RemoveAsync(call, timeout, ct);
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
@@ -383,10 +383,10 @@ public sealed class DockerRuntime(
     private async Task RequireOwnedAsync(string containerId, CancellationToken ct)
     {
         if (!await IsOwnedAsync(containerId, ct))
-            throw Missing(containerId);
+            throw NotFound(containerId);
     }
 
-    private static RuntimeException Missing(string containerId) =>
+    private static RuntimeException NotFound(string containerId) =>
         new(RuntimeFailure.NotFound, $"No such container in this cluster: '{containerId}'");
 
     private async Task<bool> IsOwnedAsync(string containerId, CancellationToken ct) =>

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal sealed partial class EngineAttachments(EngineClient client, ClusterId cluster, ILogger log)
     : IEngineAttachments
 {
-    private const int ShortId = 12;
+    private const int ShortIdLength = 12;
     private const int MaxNameLength = 253;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(50);
 
@@ -21,7 +21,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
         var ids = (await ContainersAsync(networks, all: false, ct)).SelectMany(EndpointsOf).ToList();
         foreach (var network in networks)
         {
-            var details = await client.AskAsync(
+            var details = await client.RequestAsync(
                 (docker, token) => docker.Networks.InspectNetworkAsync(network.ID, token), ct);
             ids.AddRange(details.Containers?.Values.Select(endpoint => endpoint.EndpointID) ?? []);
         }
@@ -55,7 +55,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
             var name = container.Name.TrimStart('/');
             try
             {
-                await client.AskAsync(
+                await client.RequestAsync(
                     (docker, token) => docker.Containers.StartContainerAsync(listed.ID, null, token), StartTimeout, ct);
                 LogRestarted(name);
             }
@@ -79,7 +79,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
     {
         string[] names =
         [
-            container.Name.TrimStart('/'), container.ID[..ShortId], container.Config?.Hostname ?? "",
+            container.Name.TrimStart('/'), container.ID[..ShortIdLength], container.Config?.Hostname ?? "",
             .. endpoint.Aliases ?? [],
         ];
         return [.. names.Where(name => name.Length is > 0 and <= MaxNameLength).Distinct()];
@@ -91,7 +91,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
     private Task<IList<NetworkResponse>> NetworksAsync(CancellationToken ct)
     {
         var query = new NetworksListParameters { Filters = Filters.Of(("driver", [EngineNetworks.Driver])) };
-        return client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct);
+        return client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct);
     }
 
     private async Task<IList<ContainerListResponse>> ContainersAsync(

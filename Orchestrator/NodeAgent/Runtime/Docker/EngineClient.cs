@@ -28,7 +28,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     public string Endpoint => endpoint.ToString();
 
     /// <summary>The timeout of a quick call, which only reads the engine's memory.</summary>
-    public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The newest API version that both sides support.</summary>
     /// <exception cref="RuntimeException">Unavailable: the engine does not respond, or is incompatible</exception>
@@ -44,17 +44,17 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     /// <exception cref="RuntimeException">
     /// the call timed out, or the engine rejected it: see <see cref="EngineFailures.Status"/>
     /// </exception>
-    internal Task<T> AskAsync<T>(Func<IDockerClient, CancellationToken, Task<T>> call, CancellationToken ct) =>
-        AskAsync(call, TimeSpan.Zero, ct);
+    internal Task<T> RequestAsync<T>(Func<IDockerClient, CancellationToken, Task<T>> call, CancellationToken ct) =>
+        RequestAsync(call, TimeSpan.Zero, ct);
 
-    /// <param name="patience">added to <see cref="AnswerTimeout"/>; infinite if the caller sets the timeout</param>
-    internal async Task<T> AskAsync<T>(
-        Func<IDockerClient, CancellationToken, Task<T>> call, TimeSpan patience, CancellationToken ct)
+    /// <param name="timeout">added to <see cref="ResponseTimeout"/>; infinite if the caller sets the timeout</param>
+    internal async Task<T> RequestAsync<T>(
+        Func<IDockerClient, CancellationToken, Task<T>> call, TimeSpan timeout, CancellationToken ct)
     {
         var docker = await GetClientAsync(ct);
         try
         {
-            return await GuardAsync(token => call(docker, token), patience, ct);
+            return await GuardAsync(token => call(docker, token), timeout, ct);
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.BadRequest)
         {
@@ -63,18 +63,18 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
     }
 
-    internal Task AskAsync(Func<IDockerClient, CancellationToken, Task> call, CancellationToken ct) =>
-        AskAsync(call, TimeSpan.Zero, ct);
+    internal Task RequestAsync(Func<IDockerClient, CancellationToken, Task> call, CancellationToken ct) =>
+        RequestAsync(call, TimeSpan.Zero, ct);
 
-    internal Task AskAsync(
-        Func<IDockerClient, CancellationToken, Task> call, TimeSpan patience, CancellationToken ct) =>
-        AskAsync(
+    internal Task RequestAsync(
+        Func<IDockerClient, CancellationToken, Task> call, TimeSpan timeout, CancellationToken ct) =>
+        RequestAsync(
             async (docker, token) =>
             {
                 await call(docker, token);
                 return true;
             },
-            patience,
+            timeout,
             ct);
 
     /// <summary>Containers of the cluster, whatever their state.</summary>
@@ -83,10 +83,10 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
 
     internal Task<IList<Engine.ContainerListResponse>> QueryContainersAsync(
         Engine.ContainersListParameters query, CancellationToken ct) =>
-        AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        RequestAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
 
     internal Task<Engine.SystemInfoResponse> GetInfoAsync(CancellationToken ct) =>
-        AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        RequestAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
 
     internal async Task<Engine.ContainerInspectResponse?> FindContainerAsync(string idOrName, CancellationToken ct)
     {
@@ -108,7 +108,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     {
         try
         {
-            return await AskAsync(call, ct);
+            return await RequestAsync(call, ct);
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {
@@ -118,11 +118,11 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
 
     /// <summary>Succeeds if the object was already removed.</summary>
     internal async Task RemoveAsync(
-        Func<IDockerClient, CancellationToken, Task> call, TimeSpan patience, CancellationToken ct)
+        Func<IDockerClient, CancellationToken, Task> call, TimeSpan timeout, CancellationToken ct)
     {
         try
         {
-            await AskAsync(call, patience, ct);
+            await RequestAsync(call, timeout, ct);
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {
@@ -136,7 +136,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     /// </summary>
     /// <param name="path">the API path, with its query</param>
     /// <returns>closes its connection when it is disposed</returns>
-    internal Task<Stream> OpenAsync(string path, CancellationToken ct) => AskAsync(
+    internal Task<Stream> OpenAsync(string path, CancellationToken ct) => RequestAsync(
         async (docker, token) =>
         {
             var address = new Uri(EngineTransport.Address, $"v{docker.Options.ApiVersion}/{path}");
@@ -163,12 +163,12 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
         catch (SocketException e)
         {
-            throw Lost(e);
+            throw ConnectionLost(e);
         }
     }
 
     /// <summary>Maps a failure that occurs while reading a stream.</summary>
-    internal RuntimeException Lost(Exception e) => EngineFailures.Unreachable(Endpoint, e);
+    internal RuntimeException ConnectionLost(Exception e) => EngineFailures.Unreachable(Endpoint, e);
 
     private async ValueTask<DockerClient> GetClientAsync(CancellationToken ct) =>
         _docker ??= EngineTransport.CreateClient(endpoint, await ReadVersionAsync(ct));
@@ -197,22 +197,22 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         throw Unusable($"the Docker engine at {Endpoint} has just been replaced by another version");
     }
 
-    private async Task<T> GuardAsync<T>(Func<CancellationToken, Task<T>> work, TimeSpan patience, CancellationToken ct)
+    private async Task<T> GuardAsync<T>(Func<CancellationToken, Task<T>> work, TimeSpan timeout, CancellationToken ct)
     {
-        var limit = patience == Timeout.InfiniteTimeSpan ? patience : LongWait.Capped(patience + AnswerTimeout);
+        var limit = timeout == Timeout.InfiniteTimeSpan ? timeout : LongDelay.Capped(timeout + ResponseTimeout);
         using var deadline = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
         try
         {
-            return await work(either.Token) ?? throw EngineFailures.Unparsable(Endpoint, null);
+            return await work(linked.Token) ?? throw EngineFailures.Unparsable(Endpoint, null);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw EngineFailures.Silent(Endpoint, limit);
+            throw EngineFailures.TimedOut(Endpoint, limit);
         }
         catch (DockerApiException e)
         {
-            throw EngineFailures.Refused(e);
+            throw EngineFailures.FromApiError(e);
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {

@@ -56,7 +56,7 @@ internal sealed class EngineExchange : IDisposable
         }
         catch (IOException e)
         {
-            throw _client.Lost(e);
+            throw _client.ConnectionLost(e);
         }
         _head = Encoding.ASCII.GetString(head, 0, length).Split("\r\n");
         return _head[0].Split(' ') is [_, var code, ..]
@@ -70,11 +70,11 @@ internal sealed class EngineExchange : IDisposable
     {
         try
         {
-            return await ReadStatusAsync(ct).WaitAsync(_client.AnswerTimeout, time, ct);
+            return await ReadStatusAsync(ct).WaitAsync(_client.ResponseTimeout, time, ct);
         }
         catch (TimeoutException)
         {
-            throw EngineFailures.Silent(_client.Endpoint, _client.AnswerTimeout);
+            throw EngineFailures.TimedOut(_client.Endpoint, _client.ResponseTimeout);
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class EngineExchange : IDisposable
         _ = int.TryParse(Header("Content-Length"), CultureInfo.InvariantCulture, out var length);
         var body = new byte[Math.Clamp(length, 0, MaxErrorBytes)];
         var count = await Stream.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, ct);
-        return EngineFailures.Refused(new DockerApiException(status, Encoding.UTF8.GetString(body, 0, count)));
+        return EngineFailures.FromApiError(new DockerApiException(status, Encoding.UTF8.GetString(body, 0, count)));
     }
 
     public void Dispose() => Stream.Dispose();

@@ -24,20 +24,20 @@ internal static class EngineFailures
     public static HttpStatusCode? Status(this RuntimeException failure) =>
         (failure.InnerException as DockerApiException)?.StatusCode;
 
-    public static RuntimeException Refused(DockerApiException error)
+    public static RuntimeException FromApiError(DockerApiException error)
     {
         var message = MessageOf(error);
         return new RuntimeException(Classify(error, message), message, error);
     }
 
     /// <summary>The engine has no error code for a bind source that it cannot mount, but names the path.</summary>
-    public static string? RefusedPath(RuntimeException failure, IEnumerable<Mount> mounts) =>
+    public static string? RejectedPath(RuntimeException failure, IEnumerable<Mount> mounts) =>
         mounts.Select(MountPaths.HostPathOf).OfType<string>()
             .Where(path => failure.Failure == RuntimeFailure.Rejected
                 && failure.Message.Contains(path, StringComparison.Ordinal))
             .MaxBy(path => path.Length);
 
-    public static RuntimeException Silent(string endpoint, TimeSpan waited) => new(
+    public static RuntimeException TimedOut(string endpoint, TimeSpan waited) => new(
         RuntimeFailure.Unavailable,
         $"the Docker engine at {endpoint} did not respond within {waited.TotalSeconds:0.#} s: it is "
         + "hung or overloaded");

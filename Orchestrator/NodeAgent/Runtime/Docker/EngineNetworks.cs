@@ -37,7 +37,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     /// <exception cref="RuntimeException">
     /// Unavailable: the driver does not respond; Rejected: the engine cannot create such a network
     /// </exception>
-    public async Task<ImmutableArray<string>> MakeAsync(
+    public async Task<ImmutableArray<string>> CreateAsync(
         ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
         if (networks.IsEmpty)
@@ -45,13 +45,13 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var existing = await ListAsync(ct);
         var names = ImmutableArray.CreateBuilder<string>(networks.Length);
         foreach (var network in networks)
-            names.Add(await MakeAsync(network, existing, ct));
+            names.Add(await CreateAsync(network, existing, ct));
         return names.MoveToImmutable();
     }
 
     /// <summary>Recreates those of a container's networks that were removed externally.</summary>
     /// <returns>whether any network was missing</returns>
-    /// <exception cref="RuntimeException">NotYet: this node has not received a network's definition yet</exception>
+    /// <exception cref="RuntimeException">Pending: this node has not received a network's definition yet</exception>
     public async Task<bool> RestoreAsync(IEnumerable<string> names, CancellationToken ct)
     {
         var existing = (await ListAllAsync(ct)).Select(network => network.Name).ToHashSet();
@@ -60,14 +60,14 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         {
             if (!_known.TryGetValue(name, out var network))
                 throw new RuntimeException(
-                    RuntimeFailure.NotYet, $"waiting for network {name}, which is not on this node's Docker engine");
-            await MakeAsync(network, ct);
+                    RuntimeFailure.Pending, $"waiting for network {name}, which is not on this node's Docker engine");
+            await CreateAsync(network, ct);
         }
         return missing.Length > 0;
     }
 
     /// <summary>Creates these networks, and removes the cluster's other networks that no task uses.</summary>
-    public async Task KeepAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
+    public async Task ReconcileAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
         _desired = [.. networks.Select(network => network.Id)];
 
@@ -78,11 +78,11 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         {
             try
             {
-                await MakeAsync(network, existing, ct);
+                await CreateAsync(network, existing, ct);
             }
             catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
             {
-                LogNotMade(network.Name, e.Message); // tasks that need the network also report this error
+                LogCreateFailed(network.Name, e.Message); // tasks that need the network also report this error
             }
         }
     }
@@ -106,7 +106,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         }
         catch (RuntimeException e)
         {
-            LogNotTidied(e.Message); // retried after the next container removal
+            LogPruneFailed(e.Message); // retried after the next container removal
         }
     }
 
@@ -115,7 +115,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         if (_desired is not { } desired)
             return;
         var obsolete = (await ListAsync(ct)).Where(network => !desired.Contains(network.Key)).ToArray();
-        var used = obsolete.Length == 0 ? [] : await UsedAsync(ct);
+        var used = obsolete.Length == 0 ? [] : await ListUsedAsync(ct);
         _needsPrune = false;
         foreach (var (_, network) in obsolete)
         {
@@ -142,7 +142,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     }
 
     /// <summary>The networks that task containers in any state have joined or are configured to join.</summary>
-    private async Task<HashSet<string>> UsedAsync(CancellationToken ct)
+    private async Task<HashSet<string>> ListUsedAsync(CancellationToken ct)
     {
         var containers = await client.ListContainersAsync(cluster, ct);
         return [.. containers.SelectMany(container => container.NetworkSettings?.Networks?.Keys.AsEnumerable() ?? [])];
@@ -151,11 +151,11 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private async Task<Dictionary<NetworkId, NetworkResponse>> ListAsync(CancellationToken ct)
     {
         var query = new NetworksListParameters { Filters = Filters.Of(("label", [Filters.Label(cluster)])) };
-        return Owned(await client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
+        return Owned(await client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
     }
 
     private Task<IList<NetworkResponse>> ListAllAsync(CancellationToken ct) =>
-        client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
+        client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
 
     private Dictionary<NetworkId, NetworkResponse> Owned(IEnumerable<NetworkResponse> listed)
     {
@@ -172,28 +172,28 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     }
 
     /// <param name="existing">the cluster's networks as last listed</param>
-    private async Task<string> MakeAsync(
+    private async Task<string> CreateAsync(
         RuntimeNetwork network, Dictionary<NetworkId, NetworkResponse> existing, CancellationToken ct)
     {
-        var name = existing.GetValueOrDefault(network.Id)?.Name ?? await MakeAsync(network, ct);
+        var name = existing.GetValueOrDefault(network.Id)?.Name ?? await CreateAsync(network, ct);
         _known[name] = network;
         return name;
     }
 
-    private async Task<string> MakeAsync(RuntimeNetwork network, CancellationToken ct)
+    private async Task<string> CreateAsync(RuntimeNetwork network, CancellationToken ct)
     {
         using var nameLock = await _creating.EnterAsync(network.Name, ct);
         var existing = await ListAllAsync(ct);
         if (Owned(existing).TryGetValue(network.Id, out var created))
             return created.Name;
-        var wanted = network.ForeignDriver.Length == 0 ? OverlayRequest(network) : ForeignRequest(network, existing);
+        var request = network.ForeignDriver.Length == 0 ? OverlayRequest(network) : ForeignRequest(network, existing);
         // An engine before API 1.44 would create a second network of the same name. A worker in Swarm mode has Swarm's
         // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
         if (existing.Any(other => other.Name == network.Name || other.Scope == "swarm"))
-            wanted.Name = FallbackName(network);
+            request.Name = FallbackName(network);
         try
         {
-            await MakeAsync(wanted, network, ct);
+            await CreateAsync(request, network, ct);
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
@@ -202,23 +202,23 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
                 network.ForeignDriver.Length == 0 ? RuntimeFailure.Unavailable : RuntimeFailure.Rejected,
                 $"cannot create network {network.Name} on this node's Docker engine: {e.Message}", e);
         }
-        return wanted.Name;
+        return request.Name;
     }
 
-    private async Task MakeAsync(NetworksCreateParameters wanted, RuntimeNetwork network, CancellationToken ct)
+    private async Task CreateAsync(NetworksCreateParameters request, RuntimeNetwork network, CancellationToken ct)
     {
         try
         {
-            var created = await client.AskAsync(
-                (docker, token) => docker.Networks.CreateNetworkAsync(wanted, token), DriverTimeout, ct);
+            var created = await client.RequestAsync(
+                (docker, token) => docker.Networks.CreateNetworkAsync(request, token), DriverTimeout, ct);
             _ids[created.ID] = network.Id;
         }
         catch (RuntimeException e) when (e.Status() is HttpStatusCode.Conflict or HttpStatusCode.Forbidden
-            && wanted.Name == network.Name)
+            && request.Name == network.Name)
         {
             // The name was taken just now, or is one of the engine's own.
-            wanted.Name = FallbackName(network);
-            await MakeAsync(wanted, network, ct);
+            request.Name = FallbackName(network);
+            await CreateAsync(request, network, ct);
         }
     }
 
@@ -239,7 +239,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private NetworksCreateParameters ForeignRequest(RuntimeNetwork network, IList<NetworkResponse> existing)
     {
         var options = network.Options.ToDictionary();
-        var wanted = new NetworksCreateParameters
+        var request = new NetworksCreateParameters
         {
             Name = network.Name,
             Driver = network.ForeignDriver,
@@ -247,17 +247,17 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
             Labels = LabelsOf(network),
         };
         if (network.ConfigFrom.Length == 0)
-            return wanted;
+            return request;
         var settings = existing.FirstOrDefault(other => other.ConfigOnly && other.Name == network.ConfigFrom)
             ?? throw new RuntimeException(
                 RuntimeFailure.Rejected,
                 $"network {network.Name} takes its settings from {network.ConfigFrom}, but this node's Docker engine "
                 + "has no such network: create it on this node with 'docker network create --config-only'");
-        wanted.EnableIPv6 = settings.EnableIPv6;
-        wanted.IPAM = settings.IPAM;
+        request.EnableIPv6 = settings.EnableIPv6;
+        request.IPAM = settings.IPAM;
         foreach (var (name, value) in settings.Options ?? StringMap.Empty)
             options[name] = value;
-        return wanted;
+        return request;
     }
 
     private Dictionary<string, string> LabelsOf(RuntimeNetwork network) => new()
@@ -267,8 +267,8 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     };
 
     [LoggerMessage(LogLevel.Warning, "Containers cannot join network {Name} on this node: {Reason}")]
-    private partial void LogNotMade(string name, string reason);
+    private partial void LogCreateFailed(string name, string reason);
 
     [LoggerMessage(LogLevel.Information, "Cannot remove unused networks from the Docker engine yet: {Reason}")]
-    private partial void LogNotTidied(string reason);
+    private partial void LogPruneFailed(string reason);
 }

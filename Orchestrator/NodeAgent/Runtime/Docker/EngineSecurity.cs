@@ -27,17 +27,17 @@ internal static class EngineSecurity
         if (privileges.ServiceAccount is { } account)
         {
             host.Binds = [.. host.Binds ?? [], $"{account.FilesPath}:{ServiceAccountFolder.MountPoint}:ro,z"];
-            var own = task.Container.Env.Select(NameOf).ToHashSet(StringComparer.Ordinal);
+            var declared = task.Container.Env.Select(NameOf).ToHashSet(StringComparer.Ordinal);
             body.Env =
             [
-                .. account.Variables(ServiceAccountFolder.MountPoint).Where(entry => !own.Contains(NameOf(entry))),
+                .. account.Variables(ServiceAccountFolder.MountPoint).Where(entry => !declared.Contains(NameOf(entry))),
                 .. task.Container.Env,
             ];
         }
 
         // A container inherits the labels of its image, and this one would attach it to any network of the engine.
         if (privileges.Restrictions != HostRestrictions.None)
-            body.Labels![LabelNames.Joins] = "{}";
+            body.Labels![LabelNames.PendingNetworks] = "{}";
         return body;
     }
 

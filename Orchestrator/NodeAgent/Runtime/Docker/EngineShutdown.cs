@@ -24,7 +24,7 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
     private long _liveRestoreSince = long.MaxValue;
 
     /// <summary>The restart that enables live-restore still ends all containers.</summary>
-    public void NoteLiveRestore(bool isEnabled)
+    public void SetLiveRestore(bool isEnabled)
     {
         if (isEnabled)
             Interlocked.CompareExchange(ref _liveRestoreSince, time.GetUtcNow().UtcTicks, long.MaxValue);
@@ -33,7 +33,7 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
     }
 
     /// <inheritdoc cref="IEngineRuntime.EndedWithEngineAsync"/>
-    public async Task<bool> HasEndedAsync(ContainerObservation ended, CancellationToken ct)
+    public async Task<bool> EndedWithEngineAsync(ContainerObservation ended, CancellationToken ct)
     {
         if (ended.StartedAt is not { } started || await FindEngineStartAsync(ended, ct) is not { } engineStart
             || engineStart <= EngineTime.Nanoseconds(started))

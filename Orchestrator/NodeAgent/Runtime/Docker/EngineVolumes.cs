@@ -16,7 +16,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     /// <summary>Also makes the engine discover the volume plugins that started after it.</summary>
     public async Task<ImmutableArray<EngineVolume>> ListAsync(CancellationToken ct)
     {
-        var listed = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
+        var listed = await client.RequestAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
         return VolumeIdentityFile.WithinLimit(
         [
             .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(Read)
@@ -36,29 +36,29 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         }
         catch (Exception e) when (e is IOException or JsonException)
         {
-            throw client.Lost(e);
+            throw client.ConnectionLost(e);
         }
     }
 
     /// <summary>Checks that the task's volumes exist: the engine would silently create a missing one, empty.</summary>
-    /// <exception cref="RuntimeException">NotYet: a volume with the task's data is missing</exception>
+    /// <exception cref="RuntimeException">Pending: a volume with the task's data is missing</exception>
     public async Task RequireAsync(RuntimeTask task, CancellationToken ct)
     {
         foreach (var volume in task.RequiredVolumes)
         {
             var found = await FindAsync(volume.EngineName, ct);
             if (!volume.Matches(found))
-                throw new RuntimeException(RuntimeFailure.NotYet, MissingText(volume, task.NodeId, found));
+                throw new RuntimeException(RuntimeFailure.Pending, MissingMessage(volume, task.NodeId, found));
         }
     }
 
-    internal static string MissingText(VolumeReference volume, NodeId node, EngineVolume? found)
+    internal static string MissingMessage(VolumeReference volume, NodeId node, EngineVolume? found)
     {
         if (volume.IsSuperseded(found))
             return $"volume {volume.Name} was moved, restored or reset after the cluster backup was taken: "
                 + volume.SupersededAdvice(node.Value);
         var arguments = volume.Name + Namespaces.Flag(EngineNames.NamespaceOf(volume.EngineName));
-        return $"volume {EngineNames.Plain(volume.EngineName)} was "
+        return $"volume {EngineNames.DisplayName(volume.EngineName)} was "
             + $"{(found is null ? "deleted" : "deleted and created again")} on this node: "
             + $"restore a backup: swarmnet volume restore {arguments}; or, after restoring its data by hand: "
             + $"swarmnet volume reset --node {node} {arguments}; or {VolumeAdvice.StartEmpty(arguments)}";
@@ -73,7 +73,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
                 continue;
             var desired = VolumeDrivers.Fingerprint(driver);
             if (desired != 0 && await FindAsync(mount.Source, ct) is { } found && found.Fingerprint != desired)
-                task.Notify(VolumeDrivers.OptionsIgnored(EngineNames.Plain(mount.Source), "on this node"));
+                task.Notify(VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(mount.Source), "on this node"));
         }
     }
 
@@ -92,7 +92,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             Labels = new Dictionary<string, string> { [LabelNames.VolumeId] = volume.Id },
         };
         // The engine responds with an existing volume of that name, but after its restart without the labels.
-        var created = await client.AskAsync((docker, token) => docker.Volumes.CreateAsync(request, token), ct);
+        var created = await client.RequestAsync((docker, token) => docker.Volumes.CreateAsync(request, token), ct);
         created = await client.FindVolumeAsync(volume.EngineName, ct) ?? created;
         return volume.Id.Length > 0 && Read(created).Id == volume.Id
             ? DirectoryOf(created)
@@ -120,10 +120,10 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             throw new RuntimeException(
                 RuntimeFailure.Rejected, $"container {NameOf(foreign)} uses the volume; remove that container first");
         if (users.Any(user => ObservationReader.Read(user, cluster)!.State == ContainerState.Running))
-            throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
+            throw new RuntimeException(RuntimeFailure.Pending, "a task that uses the volume is still stopping");
         foreach (var user in users)
             await removeContainer(user.ID, ct);
-        await client.AskAsync(
+        await client.RequestAsync(
             (docker, token) => docker.Volumes.RemoveAsync(Uri.EscapeDataString(volume.EngineName), false, token),
             RemovalTimeout, ct);
     }
@@ -142,7 +142,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         }
         catch (Exception e) when (e is IOException or JsonException)
         {
-            throw client.Lost(e);
+            throw client.ConnectionLost(e);
         }
     }
 

@@ -44,37 +44,37 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
 
     private async Task PumpAsync(ChangeHints hints, CancellationToken ct)
     {
-        var position = new Position { Nanoseconds = EngineTime.Nanoseconds(time.GetUtcNow() - Overlap) };
+        var cursor = new Cursor { Nanoseconds = EngineTime.Nanoseconds(time.GetUtcNow() - Overlap) };
         while (true)
         {
             try
             {
-                await ReadAsync(hints, position, ct);
+                await ReadAsync(hints, cursor, ct);
                 LogEnded(client.Endpoint);
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
             {
-                LogBroken(client.Endpoint, e.Message, ++position.Failures);
+                LogBroken(client.Endpoint, e.Message, ++cursor.Failures);
             }
             // The engine may have stopped: a failed listing reveals that early.
-            if (position.WasConnected)
+            if (cursor.WasConnected)
                 hints.AddAll();
-            position.WasConnected = false;
-            await Task.Delay(Retry.Delay(Math.Max(1, position.Failures), Jitter()), time, ct);
+            cursor.WasConnected = false;
+            await Task.Delay(Retry.Delay(Math.Max(1, cursor.Failures), Jitter()), time, ct);
         }
     }
 
-    private async Task ReadAsync(ChangeHints hints, Position position, CancellationToken ct)
+    private async Task ReadAsync(ChangeHints hints, Cursor cursor, CancellationToken ct)
     {
         var filters = Filters.Write(("type", ["container"]), ("event", Actions), ("label", [Filters.Label(cluster)]));
-        var path = $"events?since={EngineTime.Query(position.Nanoseconds)}&filters={filters}";
+        var path = $"events?since={EngineTime.Query(cursor.Nanoseconds)}&filters={filters}";
         await using var stream = await client.OpenAsync(path, ct);
-        (position.Failures, position.WasConnected) = (0, true);
+        (cursor.Failures, cursor.WasConnected) = (0, true);
         hints.AddAll();
         await foreach (var change in JsonSerializer.DeserializeAsyncEnumerable(
             stream, EngineJson.Default.Message, topLevelValues: true, ct))
         {
-            position.Nanoseconds = Math.Max(position.Nanoseconds, change?.TimeNano ?? 0);
+            cursor.Nanoseconds = Math.Max(cursor.Nanoseconds, change?.TimeNano ?? 0);
             if (change?.Actor?.ID is { Length: > 0 } id)
                 hints.Add(id);
         }
@@ -90,7 +90,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
         "The event stream of the Docker engine at {Endpoint} is broken, attempt {Attempt}: {Reason}")]
     private partial void LogBroken(string endpoint, string reason, int attempt);
 
-    private sealed class Position
+    private sealed class Cursor
     {
         /// <summary>The timestamp of the latest event received.</summary>
         public long Nanoseconds { get; set; }

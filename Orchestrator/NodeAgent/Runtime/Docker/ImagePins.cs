@@ -12,15 +12,15 @@ internal sealed class ImagePins(EngineClient client)
     private const int NameDigits = 24;
 
     private readonly InertContainers _containers = new(client);
-    private readonly KeyedLock _gate = new();
+    private readonly KeyedLock _lock = new();
 
     /// <summary>Pins exactly these images.</summary>
-    /// <param name="wanted">returns image ids; called while the lock is held</param>
-    public async Task KeepAsync(Func<IEnumerable<string>> wanted, CancellationToken ct)
+    /// <param name="desired">returns image ids; called while the lock is held</param>
+    public async Task ReconcileAsync(Func<IEnumerable<string>> desired, CancellationToken ct)
     {
-        using var pinLock = await _gate.EnterAsync(Purpose, ct);
+        using var pinLock = await _lock.EnterAsync(Purpose, ct);
         var pins = await _containers.ListAsync(Purpose, ct);
-        var images = wanted().ToHashSet(StringComparer.Ordinal);
+        var images = desired().ToHashSet(StringComparer.Ordinal);
         foreach (var pin in pins.Where(pin => !images.Contains(pin.ImageID)))
             await _containers.RemoveAsync(pin.ID, ct);
         RuntimeException? failure = null;
@@ -45,7 +45,7 @@ internal sealed class ImagePins(EngineClient client)
     /// <summary>Runs the removal of an image without its pin.</summary>
     public async Task WithoutPinAsync(string image, Func<Task> remove, CancellationToken ct)
     {
-        using var pinLock = await _gate.EnterAsync(Purpose, ct);
+        using var pinLock = await _lock.EnterAsync(Purpose, ct);
         await _containers.RemoveAsync(NameOf(image), ct);
         await remove();
     }

@@ -28,7 +28,7 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
         await using var timer = time.CreateTimer(_ => idle.Set(), null, IdleTimeout, Timeout.InfiniteTimeSpan);
         var (error, idlePeriods) = ("", 0);
         var reports = new Dictionary<string, (string?, long?)>(StringComparer.Ordinal);
-        var progress = new Listener<JSONMessage>(message =>
+        var progress = new SyncProgress<JSONMessage>(message =>
         {
             // The containerd image store repeats its last report while a download is stalled.
             var report = (message.Status, message.Progress?.Current);
@@ -48,7 +48,7 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
                     throw new RuntimeException(RuntimeFailure.Unavailable,
                         $"the pull of {image} has stalled: no progress "
                         + $"for {IdleTimeout.TotalMinutes * idlePeriods:0} minutes");
-                await client.AskAsync((docker, token) => docker.System.PingAsync(token), ct);
+                await client.RequestAsync((docker, token) => docker.System.PingAsync(token), ct);
                 timer.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
             }
             await pull;
@@ -66,14 +66,14 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
     }
 
     private Task PullAsync(
-        ImageName image, string registryAuth, Listener<JSONMessage> progress, CancellationToken ct)
+        ImageName image, string registryAuth, SyncProgress<JSONMessage> progress, CancellationToken ct)
     {
         // Always pass a tag: otherwise the engine pulls all tags.
         var parameters = new ImagesCreateParameters { FromImage = image.Name, Tag = image.Reference };
         var headers = new Dictionary<string, string>();
         if (registryAuth.Length > 0)
             headers[AuthHeader] = registryAuth;
-        return client.AskAsync(
+        return client.RequestAsync(
             (docker, token) => docker.Images.CreateImageAsync(parameters, null, headers, progress, token),
             Timeout.InfiniteTimeSpan,
             ct);

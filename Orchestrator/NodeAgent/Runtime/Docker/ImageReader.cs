@@ -17,7 +17,7 @@ internal static class ImageReader
         var digests = images.SelectMany(image => image.RepoDigests ?? []).Where(IsNamed).ToArray();
         IEnumerable<string>[] kinds =
         [
-            [.. tags, .. tags.Concat(digests).Select(Bare)],
+            [.. tags, .. tags.Concat(digests).Select(RepositoryOf)],
             digests,
             images.Select(image => image.ID ?? ""),
         ];
@@ -30,6 +30,6 @@ internal static class ImageReader
 
     private static bool IsNamed(string reference) => !reference.StartsWith(Nameless, StringComparison.Ordinal);
 
-    private static string Bare(string reference) =>
+    private static string RepositoryOf(string reference) =>
         ImageName.TryParse(reference, out var image) ? image.Name : reference;
 }

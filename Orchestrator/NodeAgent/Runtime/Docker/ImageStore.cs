@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <inheritdoc cref="IImageStore"/>
 /// <remarks>A pushed image came from a client, not from a registry. A peer copy replaces a failed pull.</remarks>
-public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvider time, ILogger log) : IImageStore
+public sealed class ImageStore(EngineClient client, string recordsPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
     private const int MaxInspected = 500;
@@ -16,10 +16,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     private static readonly TimeSpan RejectionLifetime = TimeSpan.FromSeconds(10);
 
-    private readonly ImageCalls _engine = new(client, time);
+    private readonly EngineImages _engine = new(client, time);
     private readonly ImagePins _pins = new(client);
-    private readonly SavedImages _archives = new(new(client, time), $"{ledgerPath}.archives");
-    private readonly ImageLedger _records = new(ledgerPath, log);
+    private readonly SavedImages _archives = new(new(client, time), $"{recordsPath}.archives");
+    private readonly ImageRecords _records = new(recordsPath, log);
     private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
 
     /// <summary>By name: callbacks that record the images that arrived but could not be inspected.</summary>
@@ -75,10 +75,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     }
 
     public async Task<bool> ImportAsync(
-        ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct)
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
         if (request.PeerTag.Length > 0)
-            return await ImportFromPeerAsync(request, transfer, hasRoom, ct);
+            return await ImportFromPeerAsync(request, transfer, hasSpace, ct);
         var image = request.Image;
         var (pushed, name) = (Parse(image), PushedReference.InEngine(image));
         var header = await ImageTransfer.BeginAsync(transfer, ct);
@@ -94,7 +94,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         else
         {
             var verifying = header with { VerifiesLayers = PrivateImages.OwnerOf(image) is not null };
-            (var isLoaded, blobs) = await LoadAsync(verifying, transfer, name, hasRoom, ct);
+            (var isLoaded, blobs) = await LoadAsync(verifying, transfer, name, hasSpace, ct);
             if (!isLoaded)
                 return false;
         }
@@ -113,7 +113,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         _rejections.TryRemove(name, out _);
         return true;
 
-        LedgerEntry EntryOf(ImageInspectResponse stored) =>
+        ImageRecord EntryOf(ImageInspectResponse stored) =>
             new(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
             {
                 Size = stored.Size, Os = header.Config.Platform.Os, Architecture = header.Config.Platform.Architecture,
@@ -189,21 +189,21 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             await FindOrForgetAsync(archived.Name, ct);
     }
 
-    public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasRoom, CancellationToken ct)
+    public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct)
     {
         var names = images.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
-        return _archives.KeepAsync(_records.Entries.Where(entry => names.Contains(entry.Name)), hasRoom, ct);
+        return _archives.ReconcileAsync(_records.Entries.Where(entry => names.Contains(entry.Name)), hasSpace, ct);
     }
 
     public Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct)
     {
         var names = needed.Where(PushedReference.IsPushed).Select(PushedReference.InEngine)
             .ToHashSet(StringComparer.Ordinal);
-        return _pins.KeepAsync(
+        return _pins.ReconcileAsync(
             () => _records.Entries.Where(entry => names.Contains(entry.Name)).Select(entry => entry.Id), ct);
     }
 
-    internal void NoteEngine(SystemInfoResponse info)
+    internal void SetEngineInfo(SystemInfoResponse info)
     {
         _usesContainerd = (info.DriverStatus ?? []).Any(pair => pair.Contains("io.containerd.snapshotter.v1"));
         // An engine's own containerd stores below the engine's root. An API before 1.46 does not name the socket.
@@ -223,14 +223,14 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
             .ToHashSet(StringComparer.Ordinal);
-        _records.Forget(before.Where(entry => !present.Contains(entry.Id)));
+        _records.Remove(before.Where(entry => !present.Contains(entry.Id)));
         var untagged = before.Where(entry => entry.Pushed.Length > 0 && !present.Contains(entry.Name));
         foreach (var name in untagged.Select(entry => entry.Name).Distinct())
             await FindOrForgetAsync(name, ct);
         return listed;
     }
 
-    /// <exception cref="RuntimeException">NotYet: the leader has to copy it here; Rejected: that failed</exception>
+    /// <exception cref="RuntimeException">Pending: the leader has to copy it here; Rejected: that failed</exception>
     internal async Task RequirePushedAsync(string image, CancellationToken ct)
     {
         var name = PushedReference.InEngine(image);
@@ -238,7 +238,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             return;
         if (_rejections.TryGetValue(name, out var last) && time.GetElapsedTime(last.Time) <= RejectionLifetime)
             throw Rejected($"No such image: {image}: it is not on this node, and {last.Reason}");
-        throw new RuntimeException(RuntimeFailure.NotYet, "waiting for a copy of the pushed image from another node");
+        throw new RuntimeException(RuntimeFailure.Pending, "waiting for a copy of the pushed image from another node");
     }
 
     /// <summary>Runs a pull, and records the image unless the host already had that name or content.</summary>
@@ -269,7 +269,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             pulled.ID == previous || (before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID)))
                 ? all
                 : all.RemoveAll(entry => IsPulled(entry, pulled.ID) && entry.Name == name)
-                    .Add(new LedgerEntry(name, pulled.ID, time.GetUtcNow())));
+                    .Add(new ImageRecord(name, pulled.ID, time.GetUtcNow())));
     }
 
     /// <summary>The tag alone proves nothing, because a deployer can push an image of that name.</summary>
@@ -280,16 +280,16 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             : null;
 
     private async Task<bool> ImportFromPeerAsync(
-        ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct)
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
         var tag = request.PeerTag;
         var header = await ImageTransfer.BeginAsync(transfer, ct);
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(tag), ct);
-        var (isLoaded, blobs) = await LoadAsync(header, transfer, tag, hasRoom, ct);
+        var (isLoaded, blobs) = await LoadAsync(header, transfer, tag, hasSpace, ct);
         if (!isLoaded)
             return false;
         var stored = await _engine.FindAsync(tag, ct) ?? throw Rejected("the engine did not store the image");
-        var added = new LedgerEntry(
+        var added = new ImageRecord(
             tag, stored.ID, time.GetUtcNow(), Blobs: blobs, CopyOf: PushedReference.InEngine(request.Image));
         _records.Update(all => all.RemoveAll(entry => entry.Name == tag && entry.Id == stored.ID).Add(added));
         Requests.Complete(tag, "");
@@ -298,7 +298,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     /// <returns>IsLoaded is false if the sender has to resend the image with all layers</returns>
     private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> LoadAsync(
-        ImageTransfer header, Stream transfer, string name, Func<long, bool> hasRoom, CancellationToken ct)
+        ImageTransfer header, Stream transfer, string name, Func<long, bool> hasSpace, CancellationToken ct)
     {
         var omitted = header.Config.Layers[..header.OmittedLayers];
         if (header.VerifiesLayers && await CountPresentLayersAsync(name, omitted, ct) < omitted.Length)
@@ -309,7 +309,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var stored = await FindBlobsAsync(name, omitted, ct);
         // If a blob is unknown, the engine gets Docker's format and refuses it, and the sender sends all layers.
         var blobs = _usesContainerd && stored.Count == omitted.Length ? stored : null;
-        var error = await _engine.LoadAsync(header, transfer, name, blobs, hasRoom, ct);
+        var error = await _engine.LoadAsync(header, transfer, name, blobs, hasSpace, ct);
         if (error.Length == 0)
             return (true, blobs);
         await _engine.RemoveAsync(name, ct);
@@ -334,7 +334,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     }
 
     /// <summary>The user's tag moves to the latest push, unless the host uses it for an image of its own.</summary>
-    private async Task RecordAsync(LedgerEntry added, CancellationToken ct)
+    private async Task RecordAsync(ImageRecord added, CancellationToken ct)
     {
         var tag = added.Tag;
         var known = _records.Entries.Find(entry => entry.Pushed == added.Pushed);
@@ -370,7 +370,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         {
             foreach (var name in unused.Names)
                 await _engine.RemoveAsync(name, ct);
-            _records.Forget(unused.Entries);
+            _records.Remove(unused.Entries);
         }
     }
 
@@ -382,7 +382,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             return found;
         if (await RestoreNameAsync(name, ct) is { } restored)
             return restored;
-        _records.Forget(before.Where(entry => entry.Name == name));
+        _records.Remove(before.Where(entry => entry.Name == name));
         return null;
     }
 
@@ -438,9 +438,9 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     private bool OwnsTag(string tag, string id) =>
         _records.Entries.Any(entry => entry.OwnsTag && entry.Tag == tag && entry.Id == id);
 
-    private static bool IsPulled(LedgerEntry entry, string id) => entry.Pushed.Length == 0 && entry.Id == id;
+    private static bool IsPulled(ImageRecord entry, string id) => entry.Pushed.Length == 0 && entry.Id == id;
 
-    private static string NameOf(LedgerEntry entry) => entry.Pushed.Length > 0 ? entry.Pushed : entry.Name;
+    private static string NameOf(ImageRecord entry) => entry.Pushed.Length > 0 ? entry.Pushed : entry.Name;
 
     private static string RepositoryOf(string name) => ImageName.NamesOf(name)[0];
 

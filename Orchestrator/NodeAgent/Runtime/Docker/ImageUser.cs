@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal static class ImageUser
 {
     /// <summary>False for most tasks, whose image then need not be inspected.</summary>
-    public static bool Matters(RuntimeTask task) =>
+    public static bool IsNeeded(RuntimeTask task) =>
         task.Privileges.RunAsNonRoot || ContainerUser.HasOnlyGroup(task.Container.User) || MayRunSecret(task.Container);
 
     /// <returns>the user to create the container with, so that a tag which moves meanwhile cannot change it</returns>

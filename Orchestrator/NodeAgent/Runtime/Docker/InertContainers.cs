@@ -14,7 +14,7 @@ internal sealed class InertContainers(EngineClient client)
     /// <exception cref="RuntimeException">with the status NotFound if the engine lacks the image</exception>
     public async Task<string> CreateAsync(string name, string image, string purpose, CancellationToken ct)
     {
-        var found = await client.AskAsync((docker, token) => docker.Images.InspectImageAsync(image, token), ct);
+        var found = await client.RequestAsync((docker, token) => docker.Images.InspectImageAsync(image, token), ct);
         var body = new CreateContainerParameters
         {
             Name = name,
@@ -28,7 +28,7 @@ internal sealed class InertContainers(EngineClient client)
                 Tmpfs = (found.Config?.Volumes?.Keys ?? []).ToDictionary(path => path, _ => ""),
             },
         };
-        var created = await client.AskAsync(
+        var created = await client.RequestAsync(
             (docker, token) => docker.Containers.CreateContainerAsync(body, token), DiskTimeout, ct);
         return created.ID;
     }

@@ -3,68 +3,68 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>An async lock per key. An entry exists only while its lock is held or awaited.</summary>
 internal sealed class KeyedLock
 {
-    private readonly Dictionary<string, KeyQueue> _entries = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
     /// <summary>Acquires the key's lock. Dispose the result to release it.</summary>
-    public async Task<Pass> EnterAsync(string key, CancellationToken ct)
+    public async Task<Handle> EnterAsync(string key, CancellationToken ct)
     {
-        var entry = AddHolder(key);
+        var entry = AddReference(key);
         try
         {
-            await entry.Turn.WaitAsync(ct);
+            await entry.Semaphore.WaitAsync(ct);
         }
         catch
         {
             Release(key, entry);
             throw;
         }
-        return new Pass(this, key, entry);
+        return new Handle(this, key, entry);
     }
 
-    private KeyQueue AddHolder(string key)
+    private Entry AddReference(string key)
     {
         lock (_entries)
         {
             if (!_entries.TryGetValue(key, out var entry))
-                _entries[key] = entry = new KeyQueue();
-            entry.Holders++;
+                _entries[key] = entry = new Entry();
+            entry.References++;
             return entry;
         }
     }
 
-    private void Release(string key, KeyQueue entry)
+    private void Release(string key, Entry entry)
     {
         lock (_entries)
         {
-            if (--entry.Holders > 0)
+            if (--entry.References > 0)
                 return;
             _entries.Remove(key);
         }
-        entry.Turn.Dispose();
+        entry.Semaphore.Dispose();
     }
 
-    internal sealed class KeyQueue
+    internal sealed class Entry
     {
-        public SemaphoreSlim Turn { get; } = new(1, 1);
+        public SemaphoreSlim Semaphore { get; } = new(1, 1);
 
-        public int Holders { get; set; }
+        public int References { get; set; }
 
-        public object? Left { get; set; }
+        public object? Result { get; set; }
     }
 
-    internal sealed class Pass(KeyedLock gate, string key, KeyQueue entry) : IDisposable
+    internal sealed class Handle(KeyedLock owner, string key, Entry entry) : IDisposable
     {
         /// <summary>A value that the lock holder leaves for the waiters.</summary>
-        public object? Left
+        public object? Result
         {
-            get => entry.Left;
-            set => entry.Left = value;
+            get => entry.Result;
+            set => entry.Result = value;
         }
 
         public void Dispose()
         {
-            entry.Turn.Release();
-            gate.Release(key, entry);
+            entry.Semaphore.Release();
+            owner.Release(key, entry);
         }
     }
 }

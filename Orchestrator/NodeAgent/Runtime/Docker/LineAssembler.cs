@@ -11,11 +11,11 @@ internal sealed class LineAssembler(TaskId task)
     public const int MaxLineBytes = 64 * 1024;
 
     private readonly ArrayBufferWriter<byte> _partial = new();
-    private LogPiece _first;
+    private EngineLogEntry _first;
 
-    public IEnumerable<LogLine> Add(LogPiece piece)
+    public IEnumerable<LogLine> Add(EngineLogEntry message)
     {
-        var text = piece.Text;
+        var text = message.Text;
         while (!text.IsEmpty)
         {
             var newline = text.Span.IndexOf((byte)'\n');
@@ -25,11 +25,11 @@ internal sealed class LineAssembler(TaskId task)
             var endsLine = part.Span[^1] == '\n';
             if (endsLine && _partial.WrittenCount == 0)
             {
-                yield return Line(piece, part);
+                yield return Line(message, part);
                 continue;
             }
             if (_partial.WrittenCount == 0)
-                _first = piece;
+                _first = message;
             _partial.Write(part.Span);
             if (endsLine || _partial.WrittenCount == MaxLineBytes)
                 yield return TakePartial();
@@ -46,6 +46,6 @@ internal sealed class LineAssembler(TaskId task)
         return line;
     }
 
-    private LogLine Line(LogPiece piece, ReadOnlyMemory<byte> text) =>
-        new() { TaskId = task, Stream = piece.Stream, Timestamp = piece.Timestamp, Text = text };
+    private LogLine Line(EngineLogEntry message, ReadOnlyMemory<byte> text) =>
+        new() { TaskId = task, Stream = message.Stream, Timestamp = message.Timestamp, Text = text };
 }

@@ -17,7 +17,7 @@ internal static class LogFrames
     private const int MaxFrameBytes = 4 << 20;
 
     /// <exception cref="InvalidDataException">it is not a framed log</exception>
-    public static async IAsyncEnumerable<LogPiece> ReadAsync(
+    public static async IAsyncEnumerable<EngineLogEntry> ReadAsync(
         PipeReader reader, [EnumeratorCancellation] CancellationToken ct)
     {
         var last = DateTimeOffset.UnixEpoch;
@@ -25,10 +25,10 @@ internal static class LogFrames
         {
             var result = await reader.ReadAsync(ct);
             var buffer = result.Buffer;
-            while (TakeFrame(ref buffer, last, out var piece))
+            while (TakeFrame(ref buffer, last, out var message))
             {
-                last = piece.Timestamp;
-                yield return piece;
+                last = message.Timestamp;
+                yield return message;
             }
             // Discard a frame truncated by the end of the connection.
             if (result.IsCompleted)
@@ -37,9 +37,9 @@ internal static class LogFrames
         }
     }
 
-    private static bool TakeFrame(ref ReadOnlySequence<byte> buffer, DateTimeOffset last, out LogPiece piece)
+    private static bool TakeFrame(ref ReadOnlySequence<byte> buffer, DateTimeOffset last, out EngineLogEntry message)
     {
-        piece = default;
+        message = default;
         if (buffer.Length < HeaderBytes)
             return false;
         Span<byte> header = stackalloc byte[HeaderBytes];
@@ -51,7 +51,7 @@ internal static class LogFrames
             return false;
         // 0 is stdin, which an engine writes to stdout.
         var stream = header[0] == 0 ? LogStream.Stdout : (LogStream)header[0];
-        piece = LogPiece.Parse(stream, buffer.Slice(HeaderBytes, length).ToArray(), last);
+        message = EngineLogEntry.Parse(stream, buffer.Slice(HeaderBytes, length).ToArray(), last);
         buffer = buffer.Slice(HeaderBytes + length);
         return true;
     }

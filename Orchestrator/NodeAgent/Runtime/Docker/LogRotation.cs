@@ -20,31 +20,31 @@ internal sealed class LogRotation(EngineClient client, ClusterId cluster)
     /// <summary>Null until it is read, and after the engine may have restarted with other settings.</summary>
     private volatile LogConfig? _engineDefault;
 
-    public void NoteEngine(SystemInfoResponse info) => _engineDriver = info.LoggingDriver ?? "";
+    public void SetEngineInfo(SystemInfoResponse info) => _engineDriver = info.LoggingDriver ?? "";
 
-    public void ForgetEngine() => _engineDefault = null;
+    public void ClearCache() => _engineDefault = null;
 
     /// <exception cref="RuntimeException">with the status NotFound if the engine lacks the image</exception>
     public async Task ApplyAsync(CreateContainerParameters body, CancellationToken ct)
     {
-        var own = body.HostConfig!.LogConfig ?? new LogConfig();
-        if (own.Type is not (null or "" or Driver) || Has(own, MaxSize))
+        var requested = body.HostConfig!.LogConfig ?? new LogConfig();
+        if (requested.Type is not (null or "" or Driver) || Has(requested, MaxSize))
             return;
         var engine = _engineDriver == Driver
             ? _engineDefault ?? await ReadDefaultAsync(body.Image!, ct)
             : new LogConfig { Type = _engineDriver };
-        body.HostConfig.LogConfig = Limit(own, engine);
+        body.HostConfig.LogConfig = Limit(requested, engine);
     }
 
     /// <param name="engine">its options apply only to containers with the same driver</param>
-    internal static LogConfig Limit(LogConfig own, LogConfig engine)
+    internal static LogConfig Limit(LogConfig requested, LogConfig engine)
     {
         var inherited = engine.Type == Driver ? engine : new LogConfig();
-        var driver = string.IsNullOrEmpty(own.Type) ? engine.Type : own.Type;
-        if (driver != Driver || Has(own, MaxSize) || Has(inherited, MaxSize))
-            return own;
-        var options = new Dictionary<string, string>(own.Config ?? StringMap.Empty) { [MaxSize] = "10m" };
-        if (!Has(own, MaxFiles) && !Has(inherited, MaxFiles))
+        var driver = string.IsNullOrEmpty(requested.Type) ? engine.Type : requested.Type;
+        if (driver != Driver || Has(requested, MaxSize) || Has(inherited, MaxSize))
+            return requested;
+        var options = new Dictionary<string, string>(requested.Config ?? StringMap.Empty) { [MaxSize] = "10m" };
+        if (!Has(requested, MaxFiles) && !Has(inherited, MaxFiles))
             options[MaxFiles] = "3";
         return new LogConfig { Type = Driver, Config = options };
     }
@@ -61,7 +61,7 @@ internal sealed class LogRotation(EngineClient client, ClusterId cluster)
         await _containers.RemoveAsync(name, ct); // left by an interrupted attempt
         var id = await _containers.CreateAsync(name, image, InertPurposes.LogSettings, ct);
         var found = await client.FindContainerAsync(id, ct)
-            ?? throw new RuntimeException(RuntimeFailure.NotYet, $"container {name} was removed outside of swarmnet");
+            ?? throw new RuntimeException(RuntimeFailure.Pending, $"container {name} was removed outside of swarmnet");
         await _containers.RemoveAsync(id, ct);
         return _engineDefault = found.HostConfig?.LogConfig ?? new LogConfig();
     }

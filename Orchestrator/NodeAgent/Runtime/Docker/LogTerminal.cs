@@ -12,7 +12,7 @@ internal static class LogTerminal
 {
     private const int MessageBytes = 16 * 1024;
 
-    public static async IAsyncEnumerable<LogPiece> ReadAsync(
+    public static async IAsyncEnumerable<EngineLogEntry> ReadAsync(
         PipeReader reader, [EnumeratorCancellation] CancellationToken ct)
     {
         var last = DateTimeOffset.UnixEpoch;
@@ -20,10 +20,10 @@ internal static class LogTerminal
         {
             var result = await reader.ReadAsync(ct);
             var buffer = result.Buffer;
-            while (TakeMessage(ref buffer, result.IsCompleted, last, out var piece))
+            while (TakeMessage(ref buffer, result.IsCompleted, last, out var message))
             {
-                last = piece.Timestamp;
-                yield return piece;
+                last = message.Timestamp;
+                yield return message;
             }
             if (result.IsCompleted)
                 yield break;
@@ -32,18 +32,18 @@ internal static class LogTerminal
     }
 
     private static bool TakeMessage(
-        ref ReadOnlySequence<byte> buffer, bool completed, DateTimeOffset last, out LogPiece piece)
+        ref ReadOnlySequence<byte> buffer, bool completed, DateTimeOffset last, out EngineLogEntry message)
     {
-        piece = default;
-        var window = buffer.Slice(0, Math.Min(buffer.Length, LogPiece.MaxStampBytes + MessageBytes));
+        message = default;
+        var window = buffer.Slice(0, Math.Min(buffer.Length, EngineLogEntry.MaxStampBytes + MessageBytes));
         var complete = completed || window.PositionOf((byte)'\n') is not null || window.Length < buffer.Length;
         if (!complete || window.IsEmpty)
             return false;
         var bytes = window.ToArray();
-        var stamp = LogPiece.TryStamp(bytes, out _, out var length) ? length : 0;
+        var stamp = EngineLogEntry.TryParseStamp(bytes, out _, out var length) ? length : 0;
         var newline = bytes.AsSpan(stamp).IndexOf((byte)'\n');
         var text = newline >= 0 && newline < MessageBytes ? newline + 1 : Math.Min(bytes.Length - stamp, MessageBytes);
-        piece = LogPiece.Parse(LogStream.Stdout, bytes.AsMemory(0, stamp + text), last);
+        message = EngineLogEntry.Parse(LogStream.Stdout, bytes.AsMemory(0, stamp + text), last);
         buffer = buffer.Slice(stamp + text);
         return true;
     }

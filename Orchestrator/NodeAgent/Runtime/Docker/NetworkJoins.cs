@@ -21,7 +21,7 @@ internal sealed class NetworkJoins(EngineClient client)
             var join = new NetworkConnectParameters { Container = containerId, EndpointConfig = endpoint };
             try
             {
-                await client.AskAsync(
+                await client.RequestAsync(
                     (docker, token) => docker.Networks.ConnectNetworkAsync(network, join, token), ct);
             }
             catch (RuntimeException e) when (e.Status() == HttpStatusCode.Forbidden)
@@ -41,7 +41,7 @@ internal sealed class NetworkJoins(EngineClient client)
     public async Task CompleteAsync(ContainerInspectResponse container, CancellationToken ct)
     {
         if (container.State?.Status == "created"
-            && ContainerLabels.Find(container.Config?.Labels, LabelNames.Joins) is { } label)
+            && ContainerLabels.Find(container.Config?.Labels, LabelNames.PendingNetworks) is { } label)
             await JoinAsync(container.ID, Read(label), ct);
     }
 

@@ -8,8 +8,8 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Maps engine container data to an observation; null if the container is not this cluster's.</summary>
 internal static class ObservationReader
 {
-    private const string AllIPv4 = "0.0.0.0";
-    private const string AllIPv6 = "::";
+    private const string IPv4Any = "0.0.0.0";
+    private const string IPv6Any = "::";
 
     public static ContainerObservation? Read(Engine.ContainerInspectResponse details, ClusterId cluster)
     {
@@ -109,8 +109,8 @@ internal static class ObservationReader
     {
         var all = ports.OfType<BoundPort>().ToArray();
         return [.. all
-            .Where(port => !port.IsOfAllIPv6
-                || !all.Any(other => !other.IsOfAllIPv6 && SameTarget(port.Config, other.Config)))
+            .Where(port => !port.IsIPv6Any
+                || !all.Any(other => !other.IsIPv6Any && SameTarget(port.Config, other.Config)))
             .Select(port => port.Config)
             .Distinct()
             .OrderBy(port => port.Target).ThenBy(port => port.Protocol).ThenBy(port => port.Published)];
@@ -128,13 +128,13 @@ internal static class ObservationReader
             Protocol = known,
             Published = published,
             Mode = PublishMode.Host,
-            HostIp = address is null or AllIPv4 or AllIPv6 ? "" : address,
+            HostIp = address is null or IPv4Any or IPv6Any ? "" : address,
         };
-        return new BoundPort(config, address == AllIPv6);
+        return new BoundPort(config, address == IPv6Any);
     }
 
     private static uint Number(string? text) =>
         uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    private sealed record BoundPort(PortConfig Config, bool IsOfAllIPv6);
+    private sealed record BoundPort(PortConfig Config, bool IsIPv6Any);
 }

@@ -20,15 +20,15 @@ internal sealed class PauseImage(EngineClient client)
     private readonly KeyedLock _loads = new();
 
     /// <returns>true if the image was missing</returns>
-    public async Task<bool> RequireAsync(CancellationToken ct)
+    public async Task<bool> EnsureLoadedAsync(CancellationToken ct)
     {
         using var loadLock = await _loads.EnterAsync(Name, ct);
         if (await client.FindImageAsync(Name, ct) is not null)
             return false;
         var error = "";
-        var output = new Listener<JSONMessage>(message => error = message.Error?.Message ?? error);
+        var output = new SyncProgress<JSONMessage>(message => error = message.Error?.Message ?? error);
         using var archive = new MemoryStream(Archive(RuntimeInformation.OSArchitecture));
-        await client.AskAsync(
+        await client.RequestAsync(
             (docker, token) => docker.Images.LoadImageAsync(new() { Quiet = true }, archive, output, token),
             LoadTimeout, ct);
         return error.Length == 0

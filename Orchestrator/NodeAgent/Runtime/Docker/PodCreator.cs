@@ -12,23 +12,23 @@ internal sealed class PodCreator(EngineClient client)
     {
         if (!role.IsPause)
             return await creator.CreateAsync(Joined(task, role), ct);
-        await _image.RequireAsync(ct);
+        await _image.EnsureLoadedAsync(ct);
         try
         {
             return await creator.CreateAsync(WithProgram(task), ct);
         }
         catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
         {
-            if (!await _image.RequireAsync(ct))
+            if (!await _image.EnsureLoadedAsync(ct))
                 throw;
-            throw new RuntimeException(RuntimeFailure.NotYet, $"the image {PauseImage.Name} was just removed", e);
+            throw new RuntimeException(RuntimeFailure.Pending, $"the image {PauseImage.Name} was just removed", e);
         }
     }
 
     private static RuntimeTask Joined(RuntimeTask task, PodRole role) => PodRole.WithoutNetwork(task) with
     {
         NodeNetwork = $"container:{role.PauseId}",
-        OwnPorts = [],
+        NetworkPorts = [],
         // The task has one auth header, but its images may come from several registries.
         RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth),
     };

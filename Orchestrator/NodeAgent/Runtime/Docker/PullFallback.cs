@@ -19,7 +19,7 @@ internal sealed class PullFallback(TimeProvider time)
     /// <summary>The image of each timer: tasks share one pull, and all of them must see its progress.</summary>
     private readonly ConcurrentDictionary<ITimer, string> _stallTimers = new();
 
-    public void NoteProgress(string image)
+    public void ReportProgress(string image)
     {
         foreach (var (timer, watched) in _stallTimers)
             if (watched == image)

@@ -4,26 +4,26 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// Copies of pushed images outside the engine. <c>docker system prune -a</c> spares only the images of running
 /// containers, so it would remove the image of a scheduled job from all nodes.
 /// </summary>
-internal sealed class SavedImages(ImageCalls engine, string directory)
+internal sealed class SavedImages(EngineImages engine, string directory)
 {
-    private readonly KeyedLock _gate = new();
+    private readonly KeyedLock _lock = new();
 
-    public bool Has(LedgerEntry entry) => entry.Pushed.Length > 0 && File.Exists(PathOf(entry));
+    public bool Has(ImageRecord entry) => entry.Pushed.Length > 0 && File.Exists(PathOf(entry));
 
     /// <summary>Saves archives of these images, as far as disk space allows, and deletes all others.</summary>
     /// <exception cref="RuntimeException">an archive cannot be written</exception>
-    public async Task KeepAsync(
-        IEnumerable<LedgerEntry> wanted, Func<string, long, bool> hasRoom, CancellationToken ct)
+    public async Task ReconcileAsync(
+        IEnumerable<ImageRecord> desired, Func<string, long, bool> hasSpace, CancellationToken ct)
     {
-        using var directoryLock = await _gate.EnterAsync(directory, ct);
-        var byPath = wanted.DistinctBy(PathOf).ToDictionary(PathOf);
+        using var directoryLock = await _lock.EnterAsync(directory, ct);
+        var byPath = desired.DistinctBy(PathOf).ToDictionary(PathOf);
         try
         {
             foreach (var file in Directory.Exists(directory) ? Directory.GetFiles(directory) : [])
                 if (!byPath.ContainsKey(file))
                     File.Delete(file);
             foreach (var (path, entry) in byPath.Where(pair => !File.Exists(pair.Key)))
-                if (hasRoom(Directory.CreateDirectory(directory).FullName, entry.Size))
+                if (hasSpace(Directory.CreateDirectory(directory).FullName, entry.Size))
                     await SaveAsync(entry, path, ct);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -33,7 +33,7 @@ internal sealed class SavedImages(ImageCalls engine, string directory)
     }
 
     /// <returns>false without an archive, or if the engine refuses it</returns>
-    public async Task<bool> TryLoadAsync(LedgerEntry entry, CancellationToken ct)
+    public async Task<bool> TryLoadAsync(ImageRecord entry, CancellationToken ct)
     {
         try
         {
@@ -47,7 +47,7 @@ internal sealed class SavedImages(ImageCalls engine, string directory)
         }
     }
 
-    private async Task SaveAsync(LedgerEntry entry, string path, CancellationToken ct)
+    private async Task SaveAsync(ImageRecord entry, string path, CancellationToken ct)
     {
         var partial = $"{path}.partial";
         await using (var file = File.Create(partial))
@@ -58,5 +58,5 @@ internal sealed class SavedImages(ImageCalls engine, string directory)
         File.Move(partial, path);
     }
 
-    private string PathOf(LedgerEntry entry) => Path.Combine(directory, $"{entry.Id.Split(':')[^1]}.tar");
+    private string PathOf(ImageRecord entry) => Path.Combine(directory, $"{entry.Id.Split(':')[^1]}.tar");
 }

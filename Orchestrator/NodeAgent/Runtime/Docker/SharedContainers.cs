@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Finds the containers whose network or volumes a task shares.</summary>
 internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
 {
-    /// <exception cref="RuntimeException">NotYet: one of them does not run</exception>
+    /// <exception cref="RuntimeException">Pending: one of them does not run</exception>
     public async Task<IReadOnlyList<SharedContainer>> FindAsync(
         ImmutableArray<SharedSource> sources, CancellationToken ct)
     {

@@ -51,7 +51,7 @@ public sealed partial class SocketMounts(EngineClient client, TaskSockets socket
     private async Task RenewContainerAsync(ContainerListResponse container, CancellationToken ct)
     {
         foreach (var mount in container.Mounts ?? [])
-            if (sockets.Served(mount.Source ?? "") is { } socket
+            if (sockets.FindServed(mount.Source ?? "") is { } socket
                 && await client.FindContainerAsync(container.ID, ct) is { State.Pid: > 0 and var pid })
                 BindMount.Replace((int)pid, container.ID, socket, mount.Destination, isReadOnly: !mount.RW);
     }

@@ -12,9 +12,9 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
 
     /// <returns>whether a missing network was restored, so that a retry may succeed</returns>
     /// <exception cref="RuntimeException">
-    /// NotYet: a shared container or a network is missing; Rejected: a host port is in use
+    /// Pending: a shared container or a network is missing; Rejected: a host port is in use
     /// </exception>
-    public async Task<bool> MendAsync(
+    public async Task<bool> RepairAsync(
         ContainerInspectResponse container, RuntimeException error, CancellationToken ct)
     {
         await RequireNetworkOwnerAsync(container, error, ct);
@@ -33,7 +33,7 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
         var owner = await client.FindContainerAsync(mode[ContainerPrefix.Length..], ct);
         if (owner?.State?.Running != true)
             throw new RuntimeException(
-                RuntimeFailure.NotYet,
+                RuntimeFailure.Pending,
                 $"the container whose network this task shares is not running: {error.Message}",
                 error);
     }
@@ -41,11 +41,11 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
     private async Task RequirePortsAsync(
         ContainerInspectResponse container, RuntimeException error, CancellationToken ct)
     {
-        var wanted = ObservationReader.Ports(container.HostConfig?.PortBindings);
-        if (wanted.IsEmpty)
+        var requested = ObservationReader.Ports(container.HostConfig?.PortBindings);
+        if (requested.IsEmpty)
             return;
         var running = await client.QueryContainersAsync(new(), ct);
-        foreach (var port in wanted)
+        foreach (var port in requested)
         {
             var holder = running.FirstOrDefault(other => ObservationReader.Ports(other.Ports ?? [])
                 .Any(taken => taken.Published == port.Published && PortUse.Overlap(taken, port)));
@@ -58,9 +58,9 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
         }
     }
 
-    private static string HolderSuffix(ContainerListResponse? holder, ContainerInspectResponse own) =>
+    private static string HolderSuffix(ContainerListResponse? holder, ContainerInspectResponse container) =>
         holder?.Names?.FirstOrDefault() is { } name
-        && ContainerLabels.NamespaceOf(holder.Labels) == ContainerLabels.NamespaceOf(own.Config?.Labels)
+        && ContainerLabels.NamespaceOf(holder.Labels) == ContainerLabels.NamespaceOf(container.Config?.Labels)
             ? $" by container {name.TrimStart('/')}"
             : "";
 }

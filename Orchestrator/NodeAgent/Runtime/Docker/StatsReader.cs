@@ -10,21 +10,21 @@ internal static class StatsReader
     private const string InactiveFileV2 = "inactive_file";
 
     /// <param name="hostMemory">the limit that the engine reports for an unlimited container; 0 = unknown</param>
-    public static ContainerStats Read(ContainerStatsResponse reading, long hostMemory)
+    public static ContainerStats Read(ContainerStatsResponse stats, long hostMemory)
     {
-        var memory = reading.MemoryStats ?? new MemoryStats();
+        var memory = stats.MemoryStats ?? new MemoryStats();
         var limit = Number(memory.Limit);
         var limited = hostMemory == 0 || limit < hostMemory;
         return new ContainerStats(
-            Number(reading.CPUStats?.CPUUsage?.TotalUsage),
+            Number(stats.CPUStats?.CPUUsage?.TotalUsage),
             Number(InUse(memory)),
             limited ? limit : 0,
-            Number(reading.PidsStats?.Current))
+            Number(stats.PidsStats?.Current))
         {
-            Disk = reading.BlkioStats?.IoServiceBytesRecursive is { } devices
+            Disk = stats.BlkioStats?.IoServiceBytesRecursive is { } devices
                 ? new ByteCounts(Sum(devices, "read"), Sum(devices, "write"))
                 : null,
-            Network = reading.Networks is { Count: > 0 } networks
+            Network = stats.Networks is { Count: > 0 } networks
                 ? new ByteCounts(
                     networks.Values.Sum(network => Number(network.RxBytes)),
                     networks.Values.Sum(network => Number(network.TxBytes)))

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// </summary>
 internal static class SubpathMounts
 {
-    private const string Holder = "/dev/.swarmnet-volumes";
+    private const string Hidden = "/dev/.swarmnet-volumes";
 
     private static readonly Version SubpathApi = new(1, 45);
 
@@ -18,7 +18,7 @@ internal static class SubpathMounts
     [
         "/proc/acpi", "/proc/asound", "/proc/interrupts", "/proc/kcore", "/proc/keys", "/proc/latency_stats",
         "/proc/sched_debug", "/proc/scsi", "/proc/timer_list", "/proc/timer_stats", "/sys/devices/virtual/powercap",
-        "/sys/firmware", Holder,
+        "/sys/firmware", Hidden,
     ];
 
     public static bool IsSubpath(Mount mount) =>
@@ -37,7 +37,7 @@ internal static class SubpathMounts
         });
         var maskedMounts = subpaths.Select((mount, index) => mount with
         {
-            Target = $"{Holder}/{index}", ReadOnly = true, Volume = mount.Volume! with { Subpath = "", NoCopy = true },
+            Target = $"{Hidden}/{index}", ReadOnly = true, Volume = mount.Volume! with { Subpath = "", NoCopy = true },
         });
         var container = task.Container with
         {

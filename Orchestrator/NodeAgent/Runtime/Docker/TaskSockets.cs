@@ -6,13 +6,13 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>The daemon's sockets that tasks get when they mount the engine's.</summary>
 /// <param name="Engine">the engine's socket</param>
-public sealed record TaskSockets(string Own, string Engine)
+public sealed record TaskSockets(string ApiSocket, string Engine)
 {
     /// <summary>The kernel's limit for the path of a socket.</summary>
     private const int MaxPathBytes = 107;
 
     /// <summary>Accessible only to the daemon's user, because the sockets have the engine socket's mode.</summary>
-    public string Folder => Own + ".d";
+    public string Folder => ApiSocket + ".d";
 
     public string Full => Path.Combine(Folder, "rw");
 
@@ -24,7 +24,7 @@ public sealed record TaskSockets(string Own, string Engine)
     public bool IsEngine(string path) => Normalize(path) == Normalize(Engine) || Normalize(path) == "/run/docker.sock";
 
     /// <returns>the daemon's socket with this path; null for any other path</returns>
-    public string? Served(string path) => new[] { Own, Full, ReadOnly }.FirstOrDefault(
+    public string? FindServed(string path) => new[] { ApiSocket, Full, ReadOnly }.FirstOrDefault(
         socket => Normalize(socket) == Normalize(path));
 
     /// <exception cref="RuntimeException">Rejected: the task would get more access than its service allows</exception>
@@ -72,8 +72,8 @@ public sealed record TaskSockets(string Own, string Engine)
     }
 
     /// <summary>Whether a mount of this path contains a socket with full access.</summary>
-    private bool Exposes(string source) => Served(source) is { } socket
+    private bool Exposes(string source) => FindServed(source) is { } socket
         ? socket != ReadOnly
-        : new[] { Own, Full, Engine }.Any(
+        : new[] { ApiSocket, Full, Engine }.Any(
             path => Normalize(path).StartsWith(Normalize(source) + "/", StringComparison.Ordinal));
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <param name="Entries">all with the same name and ID</param>
 /// <param name="Names">to remove from the engine, in this order</param>
-internal sealed record UnusedImage(ImmutableArray<LedgerEntry> Entries, ImmutableArray<string> Names);
+internal sealed record UnusedImage(ImmutableArray<ImageRecord> Entries, ImmutableArray<string> Names);
 
 /// <summary>Decides which of the images that swarmnet pulled or pushed may be removed. Pure.</summary>
 internal static class UnusedImages
@@ -16,7 +16,7 @@ internal static class UnusedImages
     /// <param name="needed">references and image IDs</param>
     /// <returns>oldest first</returns>
     public static IEnumerable<UnusedImage> Find(
-        IReadOnlyList<LedgerEntry> tracked, IEnumerable<ImagesListResponse> listed, IReadOnlyList<string> needed)
+        IReadOnlyList<ImageRecord> tracked, IEnumerable<ImagesListResponse> listed, IReadOnlyList<string> needed)
     {
         var names = needed.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
         string[] ids =
@@ -33,9 +33,9 @@ internal static class UnusedImages
             if (!images.TryGetValue(id, out var image))
                 continue;
             // The containerd image store also lists digests as tags.
-            string[] tags = [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsFixed(tag))];
+            string[] tags = [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsImmutable(tag))];
             var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(names.Contains)
-                || (ImageName.IsFixed(name) && names.Contains(name))
+                || (ImageName.IsImmutable(name) && names.Contains(name))
                 || group.Any(entry => entry.CopyOf is { } original && names.Contains(original));
             if (isNeededByName || ids.Any(prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal)))
                 continue;
@@ -45,14 +45,14 @@ internal static class UnusedImages
     }
 
     private static ImmutableArray<string> NamesToRemove(
-        LedgerEntry[] entries, string[] tags, IReadOnlyList<LedgerEntry> tracked)
+        ImageRecord[] entries, string[] tags, IReadOnlyList<ImageRecord> tracked)
     {
         var (name, id) = (entries[0].Name, entries[0].Id);
         if (entries[0].Pushed.Length > 0)
             return [.. entries.Where(entry => entry.OwnsTag).Select(entry => entry.Tag).Append(name).Intersect(tags)];
         if (tags.Any(tag => !tracked.Any(entry => entry.Id == id && (entry.Name == tag || entry.Tag == tag))))
             return []; // the host has tagged the pulled image for its own use
-        if (ImageName.IsFixed(name) || tags.Contains(name))
+        if (ImageName.IsImmutable(name) || tags.Contains(name))
             return [name];
         return tags.Length == 0 ? [id] : []; // a later pull has moved the tag
     }

@@ -17,7 +17,7 @@ internal sealed class VolumeSetup(EngineClient client)
 {
     private static readonly TimeSpan CreationTimeout = TimeSpan.FromSeconds(50);
 
-    public static bool Matters(RuntimeTask task) => task.Container.Mounts.Any(mount => Matters(task, mount));
+    public static bool IsNeeded(RuntimeTask task) => task.Container.Mounts.Any(mount => IsNeeded(task, mount));
 
     /// <summary>Runs before the container is created. Creates missing volumes, as the engine would.</summary>
     /// <returns>the volumes to set up; without those of plugins or with driver options, which are not mounted</returns>
@@ -25,14 +25,14 @@ internal sealed class VolumeSetup(EngineClient client)
     public async Task<ImmutableArray<HostVolume>> LocateAsync(RuntimeTask task, CancellationToken ct)
     {
         var located = ImmutableArray.CreateBuilder<HostVolume>();
-        foreach (var mount in task.Container.Mounts.Where(entry => Matters(task, entry)))
+        foreach (var mount in task.Container.Mounts.Where(entry => IsNeeded(task, entry)))
         {
             var isChanged = NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount);
             var volume = await FindOrCreateAsync(mount, ct);
             if (volume is not { Driver: "local", Options: null or { Count: 0 } })
             {
                 if (isChanged && !mount.IsScratch())
-                    task.Notify($"volume {EngineNames.Plain(mount.Source)} keeps its group and mode, because it has "
+                    task.Notify($"volume {EngineNames.DisplayName(mount.Source)} keeps its group and mode, because it has "
                         + "driver options or another driver than local");
             }
             else if (Directory.Exists(volume.Mountpoint))
@@ -40,7 +40,7 @@ internal sealed class VolumeSetup(EngineClient client)
                     NeedsGroup(task, mount) || MustKeepGroup(task, mount, volume.Mountpoint)));
             else if (isChanged)
                 throw new RuntimeException(RuntimeFailure.Rejected,
-                    $"cannot set the group or mode of volume {EngineNames.Plain(mount.Source)}: swarmnet cannot reach "
+                    $"cannot set the group or mode of volume {EngineNames.DisplayName(mount.Source)}: swarmnet cannot reach "
                     + $"{volume.Mountpoint}: run it as root on the engine's host");
         }
         return located.ToImmutable();
@@ -53,10 +53,10 @@ internal sealed class VolumeSetup(EngineClient client)
             Guard(mount, () => VolumeOwnership.MakeWorldWritable(directory));
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsGroup))
             await VolumeOwnership.ApplyGroupAsync(
-                directory, EngineNames.Plain(mount.Source), task.Privileges.FsGroup!.Value, ct);
+                directory, EngineNames.DisplayName(mount.Source), task.Privileges.FsGroup!.Value, ct);
     }
 
-    private static bool Matters(RuntimeTask task, Mount mount) =>
+    private static bool IsNeeded(RuntimeTask task, Mount mount) =>
         mount is { Type: MountType.Volume, Source.Length: > 0 }
         && (NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount) || SubpathMounts.IsSubpath(mount)
             || task is { Pod: not null, Privileges.FsGroup: not null });
@@ -92,7 +92,7 @@ internal sealed class VolumeSetup(EngineClient client)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new RuntimeException(RuntimeFailure.Rejected,
-                $"cannot set the mode of volume {EngineNames.Plain(mount.Source)}: {e.Message}", e);
+                $"cannot set the mode of volume {EngineNames.DisplayName(mount.Source)}: {e.Message}", e);
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class VolumeSetup(EngineClient client)
             DriverOpts = mount.Volume?.Driver?.Options ?? StringMap.Empty,
             Labels = mount.Volume?.Labels ?? StringMap.Empty,
         };
-        return await client.AskAsync(
+        return await client.RequestAsync(
             (docker, token) => docker.Volumes.CreateAsync(request, token), CreationTimeout, ct);
     }
 }

@@ -34,15 +34,15 @@ public static class AccessHelper
         return 0;
     }
 
-    internal static RunRecord RequireRun(TaskDirectory directory) =>
+    internal static RunRecord RequireRunning(TaskDirectory directory) =>
         RunRecord.Load(directory.RunFile) is { IsTaskAlive: true } run ? run : throw NotRunning();
 
     /// <summary>Moves the calling thread, which must never be reused, to the task's network and mounts.</summary>
     internal static void EnterNamespaces(ProcessPlan plan, RunRecord run)
     {
-        if (plan.Space.IsHost)
+        if (plan.Sandbox.IsHost)
             return;
-        TaskNamespaces.Follow(run.Pid);
+        TaskNamespaces.EnterProcess(run.Pid);
         if (!run.IsTaskAlive)
             throw NotRunning(); // the PID may have been reused
     }
@@ -53,7 +53,7 @@ public static class AccessHelper
         TaskDirectory directory, FieldFile fields, TaskChannel channel, CancellationToken ct)
     {
         var plan = ProcessPlan.Load(directory.SpecFile) ?? throw NotRunning();
-        var run = RequireRun(directory);
+        var run = RequireRunning(directory);
         var request = AccessRequests.Read(fields, plan.TaskId);
         if (request is ExecStreamRequest exec)
             return new ProcessExec(plan, run, channel, TimeProvider.System).RunAsync(exec, ct);
@@ -62,7 +62,7 @@ public static class AccessHelper
         {
             EnterNamespaces(plan, run);
             // As root, a copy would follow the task's links to host files that the task may not use.
-            TaskAccount.Become(TaskAccount.Of(plan));
+            TaskAccount.SwitchUser(TaskAccount.Of(plan));
             using var stream = new ChannelStream(channel, _ => { }, ct);
             Copy((CopyStreamRequest)request, stream);
             return 0;
@@ -73,7 +73,7 @@ public static class AccessHelper
     {
         if (request.IsUpload)
         {
-            var (path, found) = ArchiveUnpacker.Examine(request.Path);
+            var (path, found) = ArchiveUnpacker.Resolve(request.Path);
             var plan = request.SourceName.Length == 0
                 ? CopyPlan.ForArchive(path, found)
                 : CopyPlan.For(request.SourceName, request.SourceIsDirectory, path, found);

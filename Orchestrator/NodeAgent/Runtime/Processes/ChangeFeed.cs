@@ -14,25 +14,25 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
     private readonly ConcurrentDictionary<Subscription, byte> _subscriptions = [];
 
     /// <summary>Reports a change that writes no marker file, such as a health change.</summary>
-    internal void Announce(string taskId)
+    internal void Notify(string taskId)
     {
         foreach (var subscription in _subscriptions.Keys)
-            subscription.Put(taskId);
+            subscription.Add(taskId);
     }
 
     /// <param name="sweep">returns the tasks whose state changed since the previous sweep</param>
     internal async IAsyncEnumerable<RuntimeEvent> WatchAsync(
         TimeSpan period, Func<IEnumerable<string>> sweep, [EnumeratorCancellation] CancellationToken ct)
     {
-        var marks = TaskDirectory.MarkDirectory(root);
-        Directory.CreateDirectory(marks);
+        var markers = TaskDirectory.MarkerDirectory(root);
+        Directory.CreateDirectory(markers);
         using var watcher =
-            new FileSystemWatcher(marks) { NotifyFilter = NotifyFilters.FileName | NotifyFilters.LastWrite };
+            new FileSystemWatcher(markers) { NotifyFilter = NotifyFilters.FileName | NotifyFilters.LastWrite };
         var subscription = new Subscription();
-        watcher.Created += (_, e) => subscription.Put(e.Name);
-        watcher.Changed += (_, e) => subscription.Put(e.Name);
-        watcher.Deleted += (_, e) => subscription.Put(e.Name);
-        watcher.Error += (_, _) => subscription.Put(null);
+        watcher.Created += (_, e) => subscription.Add(e.Name);
+        watcher.Changed += (_, e) => subscription.Add(e.Name);
+        watcher.Deleted += (_, e) => subscription.Add(e.Name);
+        watcher.Error += (_, _) => subscription.Add(null);
         using var timer = time.CreateTimer(_ => subscription.Tick(), null, period, period);
         _subscriptions.TryAdd(subscription, 0);
         try
@@ -75,7 +75,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         private bool _all;
         private bool _sweep;
 
-        internal void Put(string? taskId)
+        internal void Add(string? taskId)
         {
             lock (_lock)
             {

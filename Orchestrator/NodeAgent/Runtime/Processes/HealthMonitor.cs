@@ -12,27 +12,27 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
     private readonly ConcurrentDictionary<string, WatchedContainer> _entries = new(StringComparer.Ordinal);
 
     /// <summary>Adds health to the observation, and starts or stops the checks to match the task's state.</summary>
-    internal ContainerObservation Complete(ProcessPlan plan, ContainerObservation observed)
+    internal ContainerObservation Track(ProcessPlan plan, ContainerObservation observed)
     {
         if (plan.HealthTest.IsEmpty)
             return observed;
         if (observed.State != ContainerState.Running)
             return observed with
             {
-                Health = Forget(observed.ContainerId) ?? ContainerHealth.Starting,
+                Health = StopChecks(observed.ContainerId) ?? ContainerHealth.Starting,
                 HealthOutput = _entries.GetValueOrDefault(observed.ContainerId)?.Output ?? "",
             };
         var entry = _entries.GetOrAdd(observed.ContainerId, static _ => new WatchedContainer());
-        entry.Begin(token => new HealthProbe(plan, observed.Pid, time, line => entry.Output = line).RunAsync(
+        entry.Start(token => new HealthProbe(plan, observed.Pid, time, line => entry.Output = line).RunAsync(
             observed.StartedAt ?? time.GetUtcNow(), health => Report(observed.ContainerId, entry, health), token));
         return observed with { Health = entry.Health, HealthOutput = entry.Output };
     }
 
-    internal ContainerHealth? Forget(string containerId)
+    internal ContainerHealth? StopChecks(string containerId)
     {
         if (!_entries.TryGetValue(containerId, out var entry))
             return null;
-        entry.End();
+        entry.Stop();
         return entry.Health;
     }
 
@@ -53,7 +53,7 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
         if (entry.Health == health)
             return;
         entry.Health = health;
-        feed.Announce(containerId);
+        feed.Notify(containerId);
     }
 
     private sealed class WatchedContainer : IAsyncDisposable
@@ -61,33 +61,33 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
         private readonly CancellationTokenSource _lifetime = new();
         private readonly Lock _lock = new();
         private Task? _loop;
-        private bool _ended;
+        private bool _stopped;
 
         internal ContainerHealth Health { get; set; } = ContainerHealth.Starting;
 
         internal string Output { get; set; } = "";
 
-        internal void Begin(Func<CancellationToken, Task> loop)
+        internal void Start(Func<CancellationToken, Task> loop)
         {
             lock (_lock)
-                if (!_ended)
+                if (!_stopped)
                     _loop ??= loop(_lifetime.Token);
         }
 
-        internal void End()
+        internal void Stop()
         {
             lock (_lock)
             {
-                if (_ended)
+                if (_stopped)
                     return;
-                _ended = true;
+                _stopped = true;
                 _lifetime.CancelSoon();
             }
         }
 
         public async ValueTask DisposeAsync()
         {
-            End();
+            Stop();
             try
             {
                 await (_loop ?? Task.CompletedTask);
@@ -117,9 +117,9 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
         while (true)
         {
             var interval = tracker.IsInStartPeriod(time.GetUtcNow())
-                ? Or(health.StartInterval, DefaultStartInterval)
-                : Or(health.Interval, DefaultInterval);
-            await LongWait.DelayAsync(interval, time, ct);
+                ? OrDefault(health.StartInterval, DefaultStartInterval)
+                : OrDefault(health.Interval, DefaultInterval);
+            await LongDelay.DelayAsync(interval, time, ct);
             tracker = tracker.After(await SucceedsAsync(ct), time.GetUtcNow());
             report(tracker.Health);
         }
@@ -132,10 +132,10 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
             : plan.HealthTest[1..];
         try
         {
-            var limit = LongWait.Capped(Or(plan.Health.Timeout, DefaultInterval));
-            var result = await _command.RunAsync(command, limit, time, ct);
-            if (result is { ExitCode: not 0, LastWords.Length: > 0 })
-                onOutput(result.LastWords);
+            var timeout = LongDelay.Capped(OrDefault(plan.Health.Timeout, DefaultInterval));
+            var result = await _command.RunAsync(command, timeout, time, ct);
+            if (result is { ExitCode: not 0, LastLine.Length: > 0 })
+                onOutput(result.LastLine);
             return result.ExitCode == 0;
         }
         catch (Exception e) when (e is Win32Exception or IOException)
@@ -144,5 +144,5 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
         }
     }
 
-    private static TimeSpan Or(TimeSpan value, TimeSpan otherwise) => value > TimeSpan.Zero ? value : otherwise;
+    private static TimeSpan OrDefault(TimeSpan value, TimeSpan fallback) => value > TimeSpan.Zero ? value : fallback;
 }

@@ -8,14 +8,14 @@ internal static class HostPorts
 {
     private const int Attempts = 64;
 
-    /// <param name="wanted">a published port of 0 means any free port</param>
+    /// <param name="requested">a published port of 0 means any free port</param>
     /// <param name="taken">assigned to other tasks, which may not have bound them yet</param>
     /// <exception cref="RuntimeException">Rejected: a port is in use</exception>
     internal static ImmutableArray<PortConfig> Assign(
-        ImmutableArray<PortConfig> wanted, IReadOnlyCollection<PortConfig> taken)
+        ImmutableArray<PortConfig> requested, IReadOnlyCollection<PortConfig> taken)
     {
-        var ports = ImmutableArray.CreateBuilder<PortConfig>(wanted.Length);
-        foreach (var port in wanted)
+        var ports = ImmutableArray.CreateBuilder<PortConfig>(requested.Length);
+        foreach (var port in requested)
         {
             var others = taken.Concat(ports).Where(other => PortUse.Overlap(port, other))
                 .Select(other => other.Published).ToHashSet();

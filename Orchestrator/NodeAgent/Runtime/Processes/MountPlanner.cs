@@ -16,7 +16,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
     ];
 
     /// <summary>Creates nothing, so that a rejected task leaves no volume.</summary>
-    /// <exception cref="RuntimeException">Rejected: unsupported; NotYet: a volume or its owner is missing</exception>
+    /// <exception cref="RuntimeException">Rejected: unsupported; Pending: a volume or its owner is missing</exception>
     internal ImmutableArray<MountPlan> Plan(RuntimeTask task)
     {
         var mounts = task.Container.Mounts.Concat((task.Uploaded?.Files ?? []).Select(AsMount));
@@ -50,7 +50,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
                 continue;
             var group = task.Privileges.FsGroup;
             if (account is not null && CanChangeOwner(plan, isInUse))
-                TaskFolder.Give(
+                TaskFolder.SetOwnerAndMode(
                     plan.Source, account.User, (uint?)group ?? account.Group, File.GetUnixFileMode(plan.Source));
             if (group is not null)
                 VolumeOwnership.ApplyGroup(plan.Source, mount.Source, group.Value, CancellationToken.None);
@@ -63,7 +63,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         if (task.Privileges.FsGroup is not { } group)
             return;
         foreach (var plan in Plan(task).Where(plan => !plan.ReadOnly && volumes.Find(plan.Volume) is not null))
-            await VolumeOwnership.ApplyGroupAsync(plan.Source, EngineNames.Plain(plan.Volume), group, ct);
+            await VolumeOwnership.ApplyGroupAsync(plan.Source, EngineNames.DisplayName(plan.Volume), group, ct);
     }
 
     /// <summary>The owner may change only if no user has data in the volume or is about to write some.</summary>
@@ -73,7 +73,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
 
     /// <summary>All containers of a pod are prepared before the first one starts.</summary>
     private bool IsReserved(MountPlan plan) => states.All().Any(other =>
-        other.Space.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
+        other.Sandbox.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
         && states.Observe(other).State == ContainerState.Created);
 
     private MountPlan Plan(RuntimeTask task, Mount mount, int index)
@@ -129,7 +129,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         mount.Type == MountType.Bind && !(mount.Source.StartsWith('/') && Directory.Exists(mount.Source));
 
     private IEnumerable<MountPlan> MountsOf(SharedSource source) =>
-        states.Plan(source.TaskId.Value)?.Space.Mounts
+        states.Plan(source.TaskId.Value)?.Sandbox.Mounts
             .Select(mount => mount with { ReadOnly = mount.ReadOnly || source.Dependency.ReadOnly })
         ?? throw RuntimeException.WaitingFor(source.Dependency);
 

@@ -27,7 +27,7 @@ internal sealed class OutputPump : IDisposable
     internal int Stderr => _stderr[1];
 
     /// <summary>Closes the shim's write ends, so that the pipes reach EOF when the task exits.</summary>
-    internal void Begin()
+    internal void Start()
     {
         _ = LibC.close(Stdout);
         _ = LibC.close(Stderr);
@@ -48,7 +48,7 @@ internal sealed class OutputPump : IDisposable
     private void Pump()
     {
         var buffer = new byte[16 << 10];
-        PollFd[] fds = [Reading(_stdout[0]), Reading(_stderr[0])];
+        PollFd[] fds = [PollForInput(_stdout[0]), PollForInput(_stderr[0])];
         while (fds[0].Fd >= 0 || fds[1].Fd >= 0)
         {
             if (Posix.poll(fds, 2, -1) < 0)
@@ -72,7 +72,7 @@ internal sealed class OutputPump : IDisposable
             source.Fd = -1;
     }
 
-    private static PollFd Reading(int fd) => new() { Fd = fd, Events = Posix.POLLIN };
+    private static PollFd PollForInput(int fd) => new() { Fd = fd, Events = Posix.POLLIN };
 
     private static int[] Pipe()
     {

@@ -18,7 +18,7 @@ internal static class ProcFiles
     internal static string BootId() => File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
     /// <summary>Whether the process with this PID and start time is still running. A zombie is not.</summary>
-    internal static bool Lives(int pid, long startTicks) =>
+    internal static bool IsAlive(int pid, long startTicks) =>
         pid > 0 && Read(pid) is { } entry && entry.StartTicks == startTicks && entry.State is not ('Z' or 'X');
 
     /// <returns>null when there is no such process</returns>

@@ -45,7 +45,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var token = lifetime.Token;
         _ = DedicatedThread.RunAsync(() => SendInput(streams, request.Stdin, token));
-        var watchers = Task.WhenAll(ControlAsync(streams, process, token), EndWithTaskAsync(process, token));
+        var watchers = Task.WhenAll(ControlAsync(streams, process, token), StopWithTaskAsync(process, token));
         try
         {
             await DedicatedThread.RunAsync(() => ReceiveOutput(streams, exit, ct));
@@ -53,7 +53,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
         catch (OperationCanceledException)
         {
-            await process.EndAsync(time);
+            await process.StopAsync(time);
             throw;
         }
         finally
@@ -86,7 +86,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         TaskCgroup.TryWrite("/proc/self/oom_score_adj", task.OomScoreAdj.ToString(CultureInfo.InvariantCulture));
         try
         {
-            return new TaskCgroup(task.Cgroups).Inside(task.Limits, () => streams.Start(command));
+            return new TaskCgroup(task.Cgroups).SpawnInside(task.Limits, () => streams.Start(command));
         }
         catch (Win32Exception e)
         {
@@ -161,11 +161,11 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
     }
 
     /// <summary>Without writable cgroups, nothing else ends the command with its task.</summary>
-    private async Task EndWithTaskAsync(CommandProcess process, CancellationToken ct)
+    private async Task StopWithTaskAsync(CommandProcess process, CancellationToken ct)
     {
         while (run.IsTaskAlive)
             await Task.Delay(TaskCheckInterval, time, ct);
-        await process.EndAsync(time);
+        await process.StopAsync(time);
     }
 
     /// <summary>Reported as a shell would: by a message on standard error and an exit code.</summary>

@@ -20,13 +20,13 @@ internal static class ProcessLogLine
             return null;
         if (TimeField.Read(Encoding.ASCII.GetString(line[..end])) is not { } time)
             return null;
-        var whole = line[end + 8] == (byte)'F';
+        var isFull = line[end + 8] == (byte)'F';
         return new LogLine
         {
             TaskId = task,
             Stream = StreamOf(line[(end + 1)..]),
             Timestamp = time,
-            Text = whole ? (byte[])[.. line[(end + 10)..], (byte)'\n'] : line[(end + 10)..].ToArray(),
+            Text = isFull ? (byte[])[.. line[(end + 10)..], (byte)'\n'] : line[(end + 10)..].ToArray(),
         };
     }
 

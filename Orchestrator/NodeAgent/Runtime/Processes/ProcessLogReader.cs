@@ -19,17 +19,17 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
     {
         var task = new TaskId(directory.TaskId);
         var skip = options.Tail < 0 ? 0 : await CountAsync(options, ct) - options.Tail;
-        var lines = new LogPieces(first => IsWanted(first, options) && --skip < 0);
+        var lines = new LineFilter(first => Matches(first, options) && --skip < 0);
         await using var cursor = new LogCursor(directory);
         while (true)
         {
             var ended = !options.Follow || hasEnded();
             while (await cursor.NextAsync(ct) is { } bytes)
-                if (ProcessLogLine.Parse(task, bytes.Span) is { } piece && lines.Take(piece) is { } wanted)
+                if (ProcessLogLine.Parse(task, bytes.Span) is { } part && lines.Apply(part) is { } match)
                 {
                     if (cursor.TakeGap())
-                        yield return wanted with { Stream = LogStream.System, Text = GapText };
-                    yield return wanted;
+                        yield return match with { Stream = LogStream.System, Text = GapText };
+                    yield return match;
                 }
             if (ended)
                 yield break;
@@ -46,14 +46,14 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
     {
         await using var cursor = new LogCursor(directory);
         var count = 0L;
-        var lines = new LogPieces(first => IsWanted(first, options) && ++count < 0);
+        var lines = new LineFilter(first => Matches(first, options) && ++count < 0);
         while (await cursor.NextAsync(ct) is { } bytes)
-            if (ProcessLogLine.Parse(default, bytes.Span) is { } piece)
-                lines.Take(piece);
+            if (ProcessLogLine.Parse(default, bytes.Span) is { } part)
+                lines.Apply(part);
         return count;
     }
 
-    private static bool IsWanted(LogLine line, LogOptions options) =>
+    private static bool Matches(LogLine line, LogOptions options) =>
         !(line.Timestamp < options.Since) && line.Stream switch
         {
             LogStream.Stdout => options.Stdout,
@@ -63,21 +63,21 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
 }
 
 /// <summary>Long lines are stored in parts. All parts share the first one's filter result and timestamp.</summary>
-/// <param name="isWanted">called for the first part of each line</param>
-internal sealed class LogPieces(Func<LogLine, bool> isWanted)
+/// <param name="matches">called for the first part of each line</param>
+internal sealed class LineFilter(Func<LogLine, bool> matches)
 {
-    private readonly LineBegin?[] _open = new LineBegin?[(int)LogStream.System + 1];
+    private readonly LineStart?[] _open = new LineStart?[(int)LogStream.System + 1];
 
     /// <returns>null if the part's line is filtered out</returns>
-    internal LogLine? Take(LogLine piece)
+    internal LogLine? Apply(LogLine part)
     {
-        ref var open = ref _open[(int)piece.Stream];
-        var line = open ?? new LineBegin(piece.Timestamp, isWanted(piece));
-        open = piece.Text.Span is [.., (byte)'\n'] ? null : line;
-        return line.IsWanted ? piece with { Timestamp = line.Begin } : null;
+        ref var open = ref _open[(int)part.Stream];
+        var line = open ?? new LineStart(part.Timestamp, matches(part));
+        open = part.Text.Span is [.., (byte)'\n'] ? null : line;
+        return line.Matches ? part with { Timestamp = line.Timestamp } : null;
     }
 
-    private readonly record struct LineBegin(DateTimeOffset Begin, bool IsWanted);
+    private readonly record struct LineStart(DateTimeOffset Timestamp, bool Matches);
 }
 
 /// <summary>Iterates over the lines of the numbered log files. Can be polled again after reaching the end.</summary>

@@ -39,7 +39,7 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         };
         var run = RunRecord.Load(directory.RunFile);
         if (ExitRecord.Load(directory.ExitFile) is { } exit)
-            return Ended(seen, run, exit);
+            return Exited(seen, run, exit);
         if (run is null)
             return seen;
         seen = seen with { StartedAt = run.StartedAt, State = ContainerState.Running, Pid = run.Pid };
@@ -48,7 +48,7 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
 
         // The shim may have written the exit record and exited between the two checks.
         if (ExitRecord.Load(directory.ExitFile) is { } late)
-            return Ended(seen, run, late);
+            return Exited(seen, run, late);
         if (run.IsTaskAlive)
             return seen with { Error =
                 "the supervisor of the task was killed: its log has ended and its exit code will be lost" };
@@ -63,7 +63,7 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         };
     }
 
-    private static ContainerObservation Ended(ContainerObservation seen, RunRecord? run, ExitRecord exit) => seen with
+    private static ContainerObservation Exited(ContainerObservation seen, RunRecord? run, ExitRecord exit) => seen with
     {
         State = ContainerState.Exited,
         Pid = 0,

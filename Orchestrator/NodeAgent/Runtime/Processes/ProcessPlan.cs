@@ -47,7 +47,7 @@ internal sealed record ProcessPlan
 
     internal HealthCheck Health { get; init; } = new();
 
-    internal SandboxPlan Space { get; init; } = SandboxPlan.OfHost;
+    internal SandboxPlan Sandbox { get; init; } = SandboxPlan.Host;
 
     internal void Save(string path)
     {
@@ -75,7 +75,7 @@ internal sealed record ProcessPlan
         file.Add("startperiod", Health.StartPeriod.Ticks);
         file.Add("startinterval", Health.StartInterval.Ticks);
         file.Add("retries", Health.Retries);
-        Space.AddTo(file);
+        Sandbox.AddTo(file);
         file.Save(path);
     }
 
@@ -117,7 +117,7 @@ internal sealed record ProcessPlan
                 StartInterval = new TimeSpan(file.Number("startinterval")),
                 Retries = (int)file.Number("retries"),
             },
-            Space = SandboxPlan.Read(file),
+            Sandbox = SandboxPlan.Read(file),
         };
     }
 }

@@ -41,7 +41,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             Ports = ports,
             HealthTest = HealthTest(spec.Health, ns),
             Health = (spec.Health ?? new HealthCheck()) with { Test = [] },
-            Space = ns,
+            Sandbox = ns,
         };
     }
 
@@ -104,7 +104,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             .. FolderVariables(task.Files),
             .. task.Privileges.ServiceAccount is { } folder ? folder.Variables(folder.FilesPath) : [],
         ];
-        var listening = HostPorts.Variables([.. ports, .. task.OwnPorts.Select(OnTargetPort)]);
+        var listening = HostPorts.Variables([.. ports, .. task.NetworkPorts.Select(OnTargetPort)]);
         foreach (var variable in defaults.Concat(listening).Concat(task.Container.Env))
         {
             var split = variable.IndexOf('=', StringComparison.Ordinal);
@@ -149,14 +149,14 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         var prefix = ImmutableArray.CreateBuilder<string>();
         if (!spec.Ulimits.IsEmpty)
         {
-            prefix.Add(Tool("prlimit", "ulimits"));
+            prefix.Add(RequireTool("prlimit", "ulimits"));
             prefix.AddRange(spec.Ulimits.Select(limit =>
                 $"--{Ulimit(limit.Name)}={Bound(limit.Soft)}:{Bound(limit.Hard)}"));
             prefix.Add("--");
         }
 
         if (spec.NoNewPrivileges)
-            prefix.AddRange(Tool("setpriv", "NoNewPrivileges"), "--no-new-privs", "--");
+            prefix.AddRange(RequireTool("setpriv", "NoNewPrivileges"), "--no-new-privs", "--");
         if (account is not null)
             prefix.AddRange(SwitchTo(account));
         return prefix.ToImmutable();
@@ -165,7 +165,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     /// <summary><see cref="TaskAccount"/> parses the account back from these arguments.</summary>
     internal static ImmutableArray<string> SwitchTo(HostAccount account) =>
     [
-        Tool("setpriv", "a user"), $"--reuid={account.User}", $"--regid={account.Group}",
+        RequireTool("setpriv", "a user"), $"--reuid={account.User}", $"--regid={account.Group}",
         $"--groups={string.Join(',', account.Groups)}", "--",
     ];
 
@@ -178,7 +178,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
     private static string Bound(long value) => value < 0 ? "unlimited" : value.ToString();
 
-    private static string Tool(string name, string feature) =>
+    private static string RequireTool(string name, string feature) =>
         ProgramPath.Find(name, ProgramPath.Default, "/") ?? throw new RuntimeException(
             RuntimeFailure.Rejected,
             $"the process runtime needs {name} (package util-linux) on this host to give a task {feature}");
@@ -195,7 +195,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         if (test is [] or ["NONE", ..])
             return [];
         if (!ns.IsHost)
-            Tool(NamespaceEntry.Program, "a health check in its namespaces");
+            RequireTool(Nsenter.Program, "a health check in its namespaces");
         return test;
     }
 }

@@ -81,19 +81,19 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var observed = _states.Observe(plan);
         if (observed.State == ContainerState.Created)
         {
-            _namespaces.RequireOwner(plan.Space);
-            _volumes.Verify(plan.Space.Mounts);
+            _namespaces.RequireOwner(plan.Sandbox);
+            _volumes.Verify(plan.Sandbox.Mounts);
             var shimError = await _launcher.LaunchAsync(_states.At(containerId), plan, ct);
             observed = _states.Observe(plan);
             if (observed.State == ContainerState.Created)
                 throw new RuntimeException(RuntimeFailure.Unavailable,
                     $"the supervisor of the task did not start: {shimError}");
-            Started(containerId, observed.Pid);
+            LogStarted(containerId, observed.Pid);
         }
 
         if (observed is { State: ContainerState.Exited, StartedAt: null, Error.Length: > 0 })
             throw new RuntimeException(RuntimeFailure.Rejected, observed.Error);
-        _health.Complete(plan, observed);
+        _health.Track(plan, observed);
     }
 
     public async Task RestartAsync(string containerId, CancellationToken ct)
@@ -135,7 +135,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             // Delete the spec first, so that an interrupted removal leaves nothing that looks like a task.
             File.Delete(directory.SpecFile);
             Directory.Delete(directory.Path, recursive: true);
-            File.Delete(directory.MarkFile);
+            File.Delete(directory.MarkerFile);
         }
         catch (IOException e)
         {
@@ -144,7 +144,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     }
 
     public async Task<ExecResult> ExecuteAsync(
-        string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
+        string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
         var plan = _states.Require(containerId);
         var observed = _states.Observe(plan);
@@ -152,7 +152,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
         try
         {
-            return await new TaskCommand(plan, observed.Pid).RunAsync(command, LongWait.Capped(limit), _time, ct);
+            return await new TaskCommand(plan, observed.Pid).RunAsync(command, LongDelay.Capped(timeout), _time, ct);
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
@@ -174,7 +174,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
         var sweep = new TaskSweep(_states, Observe);
-        await foreach (var change in _feed.WatchAsync(_options.SweepPeriod, sweep.Changed, ct))
+        await foreach (var change in _feed.WatchAsync(_options.SweepPeriod, sweep.FindChanged, ct))
             yield return change;
     }
 
@@ -195,23 +195,23 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     }
 
     /// <summary>This runtime has no network objects, only per-task namespaces.</summary>
-    public Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) =>
+    public Task ReconcileNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) =>
         Task.CompletedTask;
 
     public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
         Task.FromResult<NetworkId?>(null);
 
     public Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(
-        OnDisk(() => volume.Matches(_volumes.Find(volume.EngineName)) ? _volumes.DataOf(volume.EngineName) : null));
+        GuardIo(() => volume.Matches(_volumes.Find(volume.EngineName)) ? _volumes.DataOf(volume.EngineName) : null));
 
     public Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct) => Task.FromResult(
-        OnDisk(() => volume.Matches(_volumes.Create(volume.EngineName, volume.Id))
+        GuardIo(() => volume.Matches(_volumes.Create(volume.EngineName, volume.Id))
             ? _volumes.DataOf(volume.EngineName)
             : throw new RuntimeException(
                 RuntimeFailure.Rejected, $"another volume named {volume.EngineName} exists on this node")));
 
     public Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct) =>
-        Task.FromResult(OnDisk(() => UserOf(volume.EngineName)?.Owner.Value));
+        Task.FromResult(GuardIo(() => UserOf(volume.EngineName)?.Owner.Value));
 
     public async Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct)
     {
@@ -220,7 +220,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             if (volume.Matches(_volumes.Find(volume.EngineName)))
             {
                 if (IsInUse(volume.EngineName))
-                    throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
+                    throw new RuntimeException(RuntimeFailure.Pending, "a task that uses the volume is still stopping");
                 _volumes.Detach(volume.EngineName);
             }
             await Task.Run(_volumes.DeleteDetached, ct).WaitAsync(ct);
@@ -245,20 +245,20 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         var unenforced = string.Join(", ", _cgroups.Value.Unenforced(task.Limits));
         if (unenforced.Length > 0 && Interlocked.Exchange(ref _warned, 1) == 0)
-            Unenforced(unenforced);
+            LogUnenforced(unenforced);
         var ports = new PodProcesses(_states).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
         var ns = _namespaces.Plan(task) with { Mounts = _mounts.Plan(task) };
         var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
         var plan = PodProcesses.WithOwner(planner.Plan(task, ns, ports), original);
         var account = planner.Account(task.Container);
-        task.Files?.GiveTo(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
+        task.Files?.SetOwner(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
         task.Files?.AllowExecution();
         task.Uploaded?.AllowExecution();
-        task.Privileges.ServiceAccount?.GiveTo(account?.User ?? LibC.geteuid());
+        task.Privileges.ServiceAccount?.SetOwner(account?.User ?? LibC.geteuid());
         var directory = _states.At(task.TaskId.Value);
         Directory.CreateDirectory(
             directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        Directory.CreateDirectory(TaskDirectory.MarkDirectory(_options.Root));
+        Directory.CreateDirectory(TaskDirectory.MarkerDirectory(_options.Root));
         if (!ns.Hosts.IsEmpty)
             WriteHosts(directory, ns);
         _mounts.Create(task, ns.Mounts, account, IsInUse);
@@ -266,15 +266,15 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     }
 
     private VolumeInventory? Inventory() =>
-        OnDisk(_volumes.List) is { IsEmpty: false } volumes ? new VolumeInventory { Volumes = volumes } : null;
+        GuardIo(_volumes.List) is { IsEmpty: false } volumes ? new VolumeInventory { Volumes = volumes } : null;
 
     private bool IsInUse(string volume) => UserOf(volume) is not null;
 
     private ProcessPlan? UserOf(string volume) => _states.All().FirstOrDefault(plan =>
-        plan.Space.Mounts.Any(mount => mount.Volume == volume)
+        plan.Sandbox.Mounts.Any(mount => mount.Volume == volume)
         && _states.Observe(plan).State == ContainerState.Running);
 
-    private static T OnDisk<T>(Func<T> work)
+    private static T GuardIo<T>(Func<T> work)
     {
         try
         {
@@ -294,16 +294,16 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
 
-    private ContainerObservation Observe(ProcessPlan plan) => _health.Complete(plan, _states.Observe(plan));
+    private ContainerObservation Observe(ProcessPlan plan) => _health.Track(plan, _states.Observe(plan));
 
     private List<PortConfig> PortsInUse() =>
         [.. _states.All().Where(plan => _states.Observe(plan).State != ContainerState.Exited)
             .SelectMany(plan => plan.Ports)];
 
     [LoggerMessage(LogLevel.Information, "Started task {TaskId} as process {Pid}")]
-    private partial void Started(string taskId, int pid);
+    private partial void LogStarted(string taskId, int pid);
 
     [LoggerMessage(LogLevel.Warning,
         "Tasks run without their {Limits} limits: this host's cgroups are not writable (logged only once)")]
-    private partial void Unenforced(string limits);
+    private partial void LogUnenforced(string limits);
 }

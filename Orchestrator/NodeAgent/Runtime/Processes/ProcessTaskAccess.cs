@@ -15,7 +15,7 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessOb
         RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);
 
     public Task<int> FindProcessAsync(string containerId, CancellationToken ct) =>
-        Task.FromResult(AccessHelper.RequireRun(states.At(containerId)).Pid);
+        Task.FromResult(AccessHelper.RequireRunning(states.At(containerId)).Pid);
 
     private async Task RunHelperAsync(string containerId, byte[] request, Stream client, CancellationToken ct)
     {

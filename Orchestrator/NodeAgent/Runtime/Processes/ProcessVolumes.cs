@@ -51,7 +51,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
             .Take(VolumeInventory.MaxVolumes),
     ]);
 
-    /// <exception cref="RuntimeException">NotYet: a volume with the task's data is missing</exception>
+    /// <exception cref="RuntimeException">Pending: a volume with the task's data is missing</exception>
     internal void Require(RuntimeTask task)
     {
         foreach (var volume in task.RequiredVolumes)
@@ -59,7 +59,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
             {
                 _changed.Set();
                 throw new RuntimeException(
-                    RuntimeFailure.NotYet, EngineVolumes.MissingText(volume, task.NodeId, found));
+                    RuntimeFailure.Pending, EngineVolumes.MissingMessage(volume, task.NodeId, found));
             }
     }
 
@@ -69,7 +69,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
         foreach (var mount in mounts)
             if (mount.Volume.Length > 0 && Find(mount.Volume)?.Id != mount.VolumeId)
                 Unsupported.Reject(
-                    $"volume {EngineNames.Plain(mount.Volume)} was deleted on this node after the task was prepared");
+                    $"volume {EngineNames.DisplayName(mount.Volume)} was deleted on this node after the task was prepared");
     }
 
     /// <returns>the volume of this name, which keeps its id if it existed</returns>

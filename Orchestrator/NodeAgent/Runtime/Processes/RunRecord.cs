@@ -12,9 +12,9 @@ internal sealed record RunRecord(int Pid, long PidStart, int ShimPid, long ShimS
 
     internal DateTimeOffset StartedAt { get; init; }
 
-    internal bool IsTaskAlive => BootId == ProcFiles.BootId() && ProcFiles.Lives(Pid, PidStart);
+    internal bool IsTaskAlive => BootId == ProcFiles.BootId() && ProcFiles.IsAlive(Pid, PidStart);
 
-    internal bool IsShimAlive => BootId == ProcFiles.BootId() && ProcFiles.Lives(ShimPid, ShimStart);
+    internal bool IsShimAlive => BootId == ProcFiles.BootId() && ProcFiles.IsAlive(ShimPid, ShimStart);
 
     internal void Save(string path)
     {
@@ -68,9 +68,9 @@ internal sealed record ExitRecord(int Code)
 
 internal static class TimeField
 {
-    internal static string Write(DateTimeOffset moment) =>
-        moment.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+    internal static string Write(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
 
     internal static DateTimeOffset? Read(string text) => DateTimeOffset.TryParse(
-        text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment) ? moment : null;
+        text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null;
 }

@@ -19,7 +19,7 @@ internal enum SandboxKind
 /// <summary>A task's network namespace, DNS files and mounts.</summary>
 internal sealed record SandboxPlan(SandboxKind Kind)
 {
-    internal static readonly SandboxPlan OfHost = new(SandboxKind.Host);
+    internal static readonly SandboxPlan Host = new(SandboxKind.Host);
 
     /// <summary>Passed to the callback that attaches the task to its networks.</summary>
     internal ImmutableArray<string> Attachments { get; init; } = [];

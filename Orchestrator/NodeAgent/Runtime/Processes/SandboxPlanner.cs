@@ -6,47 +6,47 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 internal sealed class SandboxPlanner(ProcessObserver states)
 {
     /// <exception cref="RuntimeException">
-    /// Rejected: unsupported on this host; NotYet: the task that owns the shared network does not exist yet
+    /// Rejected: unsupported on this host; Pending: the task that owns the shared network does not exist yet
     /// </exception>
     internal SandboxPlan Plan(RuntimeTask task)
     {
         var shared = task.Shared.FirstOrDefault(source => source.Dependency.Network);
         if (shared is not null)
-            return SharedWith(shared);
+            return PlanShared(shared);
         if (!task.Networks.IsEmpty)
-            return Joined(task);
+            return PlanJoined(task);
         return task.NodeNetwork switch
         {
-            NodeNetworks.None => Alone(task),
+            NodeNetworks.None => PlanIsolated(task),
             NodeNetworks.Bridge => throw Rejection(
                 "the bridge network requires Docker, but this node runs tasks as plain processes: use "
                 + "an overlay network"),
-            _ => SandboxPlan.OfHost,
+            _ => SandboxPlan.Host,
         };
     }
 
-    /// <exception cref="RuntimeException">NotYet: the task that owns the shared network is not running</exception>
-    internal void RequireOwner(SandboxPlan space)
+    /// <exception cref="RuntimeException">Pending: the task that owns the shared network is not running</exception>
+    internal void RequireOwner(SandboxPlan sandbox)
     {
-        if (space.Kind == SandboxKind.Shared
-            && (states.Plan(space.Owner) is not { } owner || states.Observe(owner).State != ContainerState.Running))
+        if (sandbox.Kind == SandboxKind.Shared
+            && (states.Plan(sandbox.Owner) is not { } owner || states.Observe(owner).State != ContainerState.Running))
             throw new RuntimeException(
-                RuntimeFailure.NotYet,
-                $"waiting for task {space.Owner} to run on this node: this task shares its network");
+                RuntimeFailure.Pending,
+                $"waiting for task {sandbox.Owner} to run on this node: this task shares its network");
     }
 
-    private SandboxPlan SharedWith(SharedSource shared)
+    private SandboxPlan PlanShared(SharedSource shared)
     {
         var owner = states.Plan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
-        return owner.Space.Kind switch
+        return owner.Sandbox.Kind switch
         {
-            SandboxKind.Host => SandboxPlan.OfHost,
-            SandboxKind.Shared => owner.Space,
+            SandboxKind.Host => SandboxPlan.Host,
+            SandboxKind.Shared => owner.Sandbox,
             _ => new SandboxPlan(SandboxKind.Shared) { Owner = owner.TaskId.Value },
         };
     }
 
-    private static SandboxPlan Joined(RuntimeTask task)
+    private static SandboxPlan PlanJoined(RuntimeTask task)
     {
         var foreign = task.Networks.FirstOrDefault(network => network.ForeignDriver.Length > 0);
         if (foreign is not null)
@@ -62,7 +62,7 @@ internal sealed class SandboxPlanner(ProcessObserver states)
         };
     }
 
-    private static SandboxPlan Alone(RuntimeTask task)
+    private static SandboxPlan PlanIsolated(RuntimeTask task)
     {
         RequireRoot("a network of its own");
         return new SandboxPlan(SandboxKind.Alone) { Hosts = Hosts(task, address: null) };

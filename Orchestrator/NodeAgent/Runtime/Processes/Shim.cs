@@ -59,19 +59,19 @@ public static class Shim
     private static bool Start(
         TaskDirectory directory, ProcessPlan plan, TaskCgroup cgroup, OutputPump pump, TimeProvider time)
     {
-        var started = new TaskNamespaces(plan.Space, directory).Run(() =>
+        var started = new TaskNamespaces(plan.Sandbox, directory).Run(() =>
         {
             if (!Directory.Exists(plan.Directory))
                 throw new Win32Exception(0, $"there is no directory {plan.Directory}");
             Directory.SetCurrentDirectory(plan.Directory);
             TaskCgroup.TryWrite("/proc/self/oom_score_adj", plan.OomScoreAdj.ToString());
-            return cgroup.Inside(plan.Limits, () => Spawner.Start(plan, pump.Stdout, pump.Stderr));
+            return cgroup.SpawnInside(plan.Limits, () => Spawner.Start(plan, pump.Stdout, pump.Stderr));
         });
         TaskCgroup.TryWrite("/proc/self/oom_score_adj", ProtectedOomScore.ToString());
         Directory.SetCurrentDirectory("/");
         if (started is not { } pid)
             return false;
-        pump.Begin();
+        pump.Start();
 
         var self = ProcFiles.Read(Environment.ProcessId);
         var run = new RunRecord(pid, ProcFiles.Read(pid)?.StartTicks ?? 0, Environment.ProcessId, self?.StartTicks ?? 0)
@@ -82,7 +82,7 @@ public static class Shim
         try
         {
             run.Save(directory.RunFile);
-            directory.Mark();
+            directory.TouchMarker();
             return true;
         }
         catch (IOException)
@@ -96,7 +96,7 @@ public static class Shim
     private static void Watch(TaskDirectory directory, TaskCgroup cgroup, OutputPump pump, TimeProvider time)
     {
         // Closing the output signals to the daemon that the task is running.
-        ShimProcess.Silence();
+        ShimProcess.CloseStandardStreams();
         var pid = RunRecord.Load(directory.RunFile)?.Pid ?? 0;
         var code = ShimProcess.AwaitExit(pid);
         var finished = time.GetUtcNow();
@@ -104,7 +104,7 @@ public static class Shim
         pump.Finish();
         SaveExit(new ExitRecord(code) { OutOfMemory = cgroup.OutOfMemory(), FinishedAt = finished }, directory);
         cgroup.Remove();
-        directory.Mark();
+        directory.TouchMarker();
     }
 
     /// <summary>Only the shim knows the exit code, so it retries while the disk is full.</summary>
@@ -119,7 +119,7 @@ public static class Shim
             }
             catch (IOException)
             {
-                ShimProcess.Pause(milliseconds: 1000);
+                ShimProcess.Sleep(milliseconds: 1000);
             }
         }
     }
@@ -132,7 +132,7 @@ public static class Shim
             Error = $"cannot start {plan.Argv[0]}: {error.Message}",
             FinishedAt = time.GetUtcNow(),
         }.Save(directory.ExitFile);
-        directory.Mark();
+        directory.TouchMarker();
         return 0;
     }
 
@@ -151,7 +151,7 @@ public static class Shim
             // If another shim holds the lock, wait: the daemon needs the outcome of that start.
             if (lockFile is not null)
                 return lockFile;
-            ShimProcess.Pause(milliseconds: 10);
+            ShimProcess.Sleep(milliseconds: 10);
         }
     }
 

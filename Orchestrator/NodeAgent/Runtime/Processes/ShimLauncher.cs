@@ -26,21 +26,21 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
     internal async Task<string> LaunchAsync(TaskDirectory directory, ProcessPlan plan, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(StartTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         using var process = ChildProcess.Start(StartInfo(options.SelfPath, "task-shim", directory));
         try
         {
             // The shim closes stdout and stderr once the task runs. It writes nothing more unless it crashes.
-            var errorText = ReadAsync(process.Errors, either.Token);
-            if (await process.Output.ReadLineAsync(either.Token) is { } thread)
+            var errorText = ReadAsync(process.Errors, linked.Token);
+            if (await process.Output.ReadLineAsync(linked.Token) is { } thread)
             {
                 timeout.CancelAfter(Timeout.InfiniteTimeSpan);
-                await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Space.Attachments, ct);
+                await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Sandbox.Attachments, ct);
                 timeout.CancelAfter(StartTimeout);
                 // The shim waits for this byte, and exits if its input is closed without it.
-                await process.Input.WriteAsync(Confirmation, either.Token);
+                await process.Input.WriteAsync(Confirmation, linked.Token);
             }
-            await process.Output.ReadToEndAsync(either.Token);
+            await process.Output.ReadToEndAsync(linked.Token);
             return await errorText;
         }
         catch (IOException)

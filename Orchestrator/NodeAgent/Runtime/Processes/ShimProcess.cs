@@ -35,7 +35,7 @@ internal static class ShimProcess
         LibC.fcntl(fd, LibC.F_GETFD, 0) is >= 0 and var flags && (flags & LibC.FD_CLOEXEC) == 0;
 
     /// <summary>Redirects stdin, stdout, stderr and .NET's duplicates of them to <c>/dev/null</c>.</summary>
-    internal static void Silence()
+    internal static void CloseStandardStreams()
     {
         using var devNull = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         string[] standard = [Target("0"), Target("1"), Target("2")];
@@ -65,8 +65,8 @@ internal static class ShimProcess
     {
         _ = LibC.kill(-pid, LibC.SIGKILL);
         cgroup.Kill();
-        var begin = Environment.TickCount64;
-        while (Environment.TickCount64 - begin < KillTimeout.TotalMilliseconds)
+        var start = Environment.TickCount64;
+        while (Environment.TickCount64 - start < KillTimeout.TotalMilliseconds)
         {
             while (LibC.waitpid(-1, out _, LibC.WNOHANG) > 0)
                 continue;
@@ -74,11 +74,11 @@ internal static class ShimProcess
                 return;
             foreach (var entry in ProcFiles.Descendants(Environment.ProcessId))
                 _ = LibC.kill(entry.Pid, LibC.SIGKILL);
-            Pause(milliseconds: 5);
+            Sleep(milliseconds: 5);
         }
     }
 
-    internal static void Pause(int milliseconds) => _ = Posix.poll([], 0, milliseconds);
+    internal static void Sleep(int milliseconds) => _ = Posix.poll([], 0, milliseconds);
 
     private static int ExitCode(int status)
     {

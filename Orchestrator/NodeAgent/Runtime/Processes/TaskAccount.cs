@@ -25,7 +25,7 @@ internal static class TaskAccount
     ];
 
     /// <summary>Changes the user of all threads of this process, permanently.</summary>
-    internal static void Become(HostAccount? account)
+    internal static void SwitchUser(HostAccount? account)
     {
         if (account is not null && (LibC.setgroups((nuint)account.Groups.Length, account.Groups.AsSpan()) < 0
             || LibC.setgid(account.Group) < 0 || LibC.setuid(account.User) < 0))

@@ -33,7 +33,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     /// afterwards, a child that forks immediately would escape. The shim's threads count against the PID limit, so
     /// the limit is raised until they leave.
     /// </summary>
-    internal int Inside(ResourceLimits limits, Func<int> spawn)
+    internal int SpawnInside(ResourceLimits limits, Func<int> spawn)
     {
         var originals = CurrentGroups();
         foreach (var group in groups)
@@ -83,13 +83,13 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     /// <returns>null if the cgroups do not report it</returns>
-    internal long? CpuNanoseconds() => First("cpuacct.usage", "") ?? First("cpu.stat", "usage_usec ") * 1000;
+    internal long? CpuNanoseconds() => Read("cpuacct.usage", "") ?? Read("cpu.stat", "usage_usec ") * 1000;
 
     /// <inheritdoc cref="CpuNanoseconds"/>
     internal long? MemoryBytes()
     {
-        var used = First("memory.current", "") ?? First("memory.usage_in_bytes", "");
-        var cache = First("memory.stat", "total_inactive_file ") ?? First("memory.stat", "inactive_file ") ?? 0;
+        var used = Read("memory.current", "") ?? Read("memory.usage_in_bytes", "");
+        var cache = Read("memory.stat", "total_inactive_file ") ?? Read("memory.stat", "inactive_file ") ?? 0;
         return used is null ? null : Math.Max(0, used.Value - cache);
     }
 
@@ -187,7 +187,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     /// <summary>
-    /// Excludes this process. With cgroup v1, a thread that the runtime starts during <see cref="Inside"/> stays in the
+    /// Excludes this process. With cgroup v1, a thread that the runtime starts during <see cref="SpawnInside"/> stays in the
     /// group, and the supervisor would kill itself before it has saved the exit code.
     /// </summary>
     private static IEnumerable<int> Pids(string group)
@@ -197,7 +197,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
                 yield return pid;
     }
 
-    private long? First(string file, string name)
+    private long? Read(string file, string name)
     {
         foreach (var group in groups)
             if (Counter($"{PathOf(group)}/{file}", name) is { } value)

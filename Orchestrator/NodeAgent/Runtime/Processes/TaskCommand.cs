@@ -10,12 +10,12 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     /// <summary>On timeout, kills the command and its descendants.</summary>
     /// <exception cref="System.ComponentModel.Win32Exception">there is no such program</exception>
     internal async Task<ExecResult> RunAsync(
-        ImmutableArray<string> command, TimeSpan limit, TimeProvider time, CancellationToken ct)
+        ImmutableArray<string> command, TimeSpan timeout, TimeProvider time, CancellationToken ct)
     {
-        using var mounts = plan.Space.IsHost ? null : TaskNamespaces.OpenTrustedMounts(pid);
+        using var mounts = plan.Sandbox.IsHost ? null : TaskNamespaces.OpenTrustedMounts(pid);
         using var process = ChildProcess.Start(StartInfo(command, mounts));
         var output = new OutputTail();
-        var code = await process.RunAsync("", ReadAsync, limit, time, ct);
+        var code = await process.RunAsync("", ReadAsync, timeout, time, ct);
         return new ExecResult(code, output.Text);
 
         Task ReadAsync(CancellationToken token) => Task.WhenAll(
@@ -25,10 +25,10 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     private ProcessStartInfo StartInfo(ImmutableArray<string> command, SafeFileHandle? mounts)
     {
         var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
-        var entry = plan.Space.IsHost ? [] : NamespaceEntry.Into(pid, mounts, plan.Directory);
+        var entry = plan.Sandbox.IsHost ? [] : Nsenter.Prefix(pid, mounts, plan.Directory);
         ImmutableArray<string> argv = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
         var start = ChildProcess.Piped(argv[0], argv[1..]);
-        start.WorkingDirectory = plan.Space.IsHost ? plan.Directory : "/";
+        start.WorkingDirectory = plan.Sandbox.IsHost ? plan.Directory : "/";
         start.Environment.Clear();
         foreach (var variable in plan.Env)
             if (variable.IndexOf('=', StringComparison.Ordinal) is var split and > 0)

@@ -22,9 +22,9 @@ internal sealed class TaskDirectory(string root, string taskId)
     internal string HostsFile => File("hosts");
 
     /// <summary>Touched at each change, so that one inotify instance can watch all tasks.</summary>
-    internal string MarkFile => System.IO.Path.Combine(MarkDirectory(root), taskId);
+    internal string MarkerFile => System.IO.Path.Combine(MarkerDirectory(root), taskId);
 
-    internal static string MarkDirectory(string root) => System.IO.Path.Combine(root, ".changes");
+    internal static string MarkerDirectory(string root) => System.IO.Path.Combine(root, ".changes");
 
     /// <summary>Rotation uses increasing numbers, so a file is never renamed while being read.</summary>
     internal string LogFile(int number) => File($"log.{number}");
@@ -50,14 +50,14 @@ internal sealed class TaskDirectory(string root, string taskId)
 
     internal bool Exists => Directory.Exists(Path);
 
-    internal void Mark()
+    internal void TouchMarker()
     {
-        Directory.CreateDirectory(MarkDirectory(root));
-        System.IO.File.WriteAllBytes(MarkFile, []);
+        Directory.CreateDirectory(MarkerDirectory(root));
+        System.IO.File.WriteAllBytes(MarkerFile, []);
     }
 
     /// <summary>The directory of another task of the same daemon.</summary>
-    internal static TaskDirectory Beside(TaskDirectory sibling, string taskId) =>
+    internal static TaskDirectory SiblingOf(TaskDirectory sibling, string taskId) =>
         new(System.IO.Path.GetDirectoryName(sibling.Path) ?? "/", taskId);
 
     internal static TaskDirectory At(string path) =>

@@ -12,10 +12,10 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// </summary>
 internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, TimeProvider time) : IDisposable
 {
-    internal const int LongestPiece = 64 << 10;
+    internal const int MaxLineBytes = 64 << 10;
 
     /// <summary>The timestamp, stream, F or P flag and newline, rounded up.</summary>
-    private const int HeadBytes = 40;
+    private const int OverheadBytes = 40;
 
     private readonly ArrayBufferWriter<byte> _stdout = new(1024);
     private readonly ArrayBufferWriter<byte> _stderr = new(1024);
@@ -34,16 +34,16 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         while (!text.IsEmpty)
         {
             var end = text.IndexOf((byte)'\n');
-            var take = Math.Min(end < 0 ? text.Length : end, LongestPiece - partial.WrittenCount);
+            var take = Math.Min(end < 0 ? text.Length : end, MaxLineBytes - partial.WrittenCount);
             partial.Write(text[..take]);
             text = text[take..];
             if (take == end)
             {
-                Entry(stream, partial, whole: true);
+                AddEntry(stream, partial, isFull: true);
                 text = text[1..];
             }
-            else if (partial.WrittenCount == LongestPiece)
-                Entry(stream, partial, whole: false);
+            else if (partial.WrittenCount == MaxLineBytes)
+                AddEntry(stream, partial, isFull: false);
         }
 
         Flush();
@@ -53,9 +53,9 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
     internal void Finish()
     {
         if (_stdout.WrittenCount > 0)
-            Entry(LogStream.Stdout, _stdout, whole: false);
+            AddEntry(LogStream.Stdout, _stdout, isFull: false);
         if (_stderr.WrittenCount > 0)
-            Entry(LogStream.Stderr, _stderr, whole: false);
+            AddEntry(LogStream.Stderr, _stderr, isFull: false);
         Flush();
     }
 
@@ -66,21 +66,21 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
     }
 
     /// <summary>Moves the buffered line to the batch.</summary>
-    private void Entry(LogStream stream, ArrayBufferWriter<byte> line, bool whole)
+    private void AddEntry(LogStream stream, ArrayBufferWriter<byte> line, bool isFull)
     {
         var text = line.WrittenSpan;
         line.ResetWrittenCount();
         // A batch goes into one file: it must end where the file is full.
-        if (_length + _batch.Length + text.Length + HeadBytes > plan.LogBytes)
+        if (_length + _batch.Length + text.Length + OverheadBytes > plan.LogBytes)
             Flush();
-        Span<byte> stamp = stackalloc byte[HeadBytes];
+        Span<byte> stamp = stackalloc byte[OverheadBytes];
         time.GetUtcNow().UtcDateTime.TryFormat(stamp, out var stampLength, "O", CultureInfo.InvariantCulture);
         _batch.Write(stamp[..stampLength]);
         _batch.Write(ProcessLogLine.Label(stream));
-        _batch.Write(whole ? "F "u8 : "P "u8);
+        _batch.Write(isFull ? "F "u8 : "P "u8);
         _batch.Write(text);
         _batch.WriteByte((byte)'\n');
-        if (_batch.Length >= LongestPiece)
+        if (_batch.Length >= MaxLineBytes)
             Flush();
     }
 
@@ -91,7 +91,7 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         var batch = _batch.GetBuffer().AsSpan(0, (int)_batch.Length);
         try
         {
-            var file = Current(batch.Length);
+            var file = FileWithSpace(batch.Length);
             if (_lost > 0)
                 _length += WriteLoss(file);
             _lost = 0;
@@ -105,8 +105,8 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         }
 
         _batch.SetLength(0);
-        if (_batch.Capacity > 2 * LongestPiece)
-            _batch.Capacity = LongestPiece;
+        if (_batch.Capacity > 2 * MaxLineBytes)
+            _batch.Capacity = MaxLineBytes;
     }
 
     private int WriteLoss(SafeFileHandle file)
@@ -117,7 +117,7 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         return note.Length;
     }
 
-    private SafeFileHandle Current(int bytes)
+    private SafeFileHandle FileWithSpace(int bytes)
     {
         if (_file is not null && (_length == 0 || _length + bytes <= plan.LogBytes))
             return _file;

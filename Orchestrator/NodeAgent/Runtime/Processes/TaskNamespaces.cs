@@ -20,7 +20,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     private const string HostsPath = "/etc/hosts";
 
     /// <summary>nscd resolves names with the host's settings. With its socket hidden, libc queries DNS.</summary>
-    private const string NameCache = "/run/nscd";
+    private const string NscdDirectory = "/run/nscd";
 
     /// <summary>
     /// systemd-resolved, hidden for the same reason. <see cref="ResolverPath"/> often links to a file here, which is
@@ -41,10 +41,10 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     /// Restores the task's resolver and hosts mounts, which are lost when a program such as a DHCP client replaces
     /// the host's file. The daemon calls this periodically.
     /// </summary>
-    internal void KeepFiles(int pid)
+    internal void RestoreFiles(int pid)
     {
         if (plan.Kind == SandboxKind.Shared)
-            Owner()?.KeepFiles(pid);
+            Owner()?.RestoreFiles(pid);
         if (plan.Kind is not (SandboxKind.Joined or SandboxKind.Alone))
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
@@ -55,7 +55,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         using var mounts = OpenTrustedMounts(pid);
         if (mounts is null)
             return;
-        InThread(() =>
+        RunOnNewThread(() =>
         {
             Check(LibC.unshare(LibC.CLONE_FS), "unshare the daemon's working directory");
             Enter(mounts, LibC.CLONE_NEWNS);
@@ -77,7 +77,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         if (plan.IsHost)
             return spawn();
         int? pid = null;
-        InThread(() =>
+        RunOnNewThread(() =>
         {
             if (!TryEnter())
                 return;
@@ -89,7 +89,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     }
 
     /// <summary>Uses a dedicated thread, because a thread that changed namespaces must not be reused.</summary>
-    private static void InThread(Action work)
+    private static void RunOnNewThread(Action work)
     {
         ExceptionDispatchInfo? failure = null;
         var thread = new Thread(() =>
@@ -139,16 +139,16 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 
     private TaskNamespaces? Owner()
     {
-        var ownerDirectory = TaskDirectory.Beside(directory, plan.Owner);
+        var ownerDirectory = TaskDirectory.SiblingOf(directory, plan.Owner);
         return ProcessPlan.Load(ownerDirectory.SpecFile) is { } owner
-            ? new TaskNamespaces(owner.Space, ownerDirectory)
+            ? new TaskNamespaces(owner.Sandbox, ownerDirectory)
             : null;
     }
 
     private void ReplaceFiles()
     {
-        if (Directory.Exists(NameCache))
-            Hide(NameCache);
+        if (Directory.Exists(NscdDirectory))
+            Hide(NscdDirectory);
         if (Directory.Exists(ResolverService))
         {
             Hide(ResolverService);
@@ -176,7 +176,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 
     private bool TryJoinOwner()
     {
-        var owner = RunRecord.Load(TaskDirectory.Beside(directory, plan.Owner).RunFile);
+        var owner = RunRecord.Load(TaskDirectory.SiblingOf(directory, plan.Owner).RunFile);
         if (owner is not { IsTaskAlive: true })
         {
             WriteLine(StandardError, "the task whose network this task shares has just ended");
@@ -190,12 +190,12 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             ns.ReplaceFiles();
         }
         else
-            Follow(owner.Pid);
+            EnterProcess(owner.Pid);
         return true;
     }
 
     /// <summary>Moves the calling thread to the network namespace and the trusted mounts of a process.</summary>
-    internal static void Follow(int pid)
+    internal static void EnterProcess(int pid)
     {
         Check(LibC.unshare(LibC.CLONE_FS), "unshare the supervisor's working directory");
         Enter($"/proc/{pid}/ns/net", LibC.CLONE_NEWNET);

@@ -68,12 +68,12 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
 
     private bool IsRunning(ProcessPlan plan) => states.Observe(plan).State == ContainerState.Running;
 
-    private async Task<bool> EndsWithinAsync(Func<bool> isRunning, TimeSpan limit, CancellationToken ct)
+    private async Task<bool> EndsWithinAsync(Func<bool> isRunning, TimeSpan timeout, CancellationToken ct)
     {
-        var begin = time.GetTimestamp();
+        var start = time.GetTimestamp();
         while (isRunning())
         {
-            if (time.GetElapsedTime(begin) >= limit)
+            if (time.GetElapsedTime(start) >= timeout)
                 return false;
             await Task.Delay(PollInterval, time, ct);
         }

@@ -11,7 +11,7 @@ internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, Contai
     private Dictionary<string, ContainerObservation> _last = new(StringComparer.Ordinal);
 
     /// <returns>the tasks that changed since the previous sweep</returns>
-    internal IEnumerable<string> Changed()
+    internal IEnumerable<string> FindChanged()
     {
         var now = new Dictionary<string, ContainerObservation>(StringComparer.Ordinal);
         foreach (var plan in states.All())
@@ -25,7 +25,7 @@ internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, Contai
             }
             else if (observed.State == ContainerState.Running)
             {
-                KeepFiles(plan, observed.Pid);
+                RestoreFiles(plan, observed.Pid);
             }
 
             now[observed.ContainerId] = observed;
@@ -36,11 +36,11 @@ internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, Contai
         return now.Keys.Union(last.Keys).Where(id => Differs(now.GetValueOrDefault(id), last.GetValueOrDefault(id)));
     }
 
-    private void KeepFiles(ProcessPlan plan, int pid)
+    private void RestoreFiles(ProcessPlan plan, int pid)
     {
         try
         {
-            new TaskNamespaces(plan.Space, states.At(plan.TaskId.Value)).KeepFiles(pid);
+            new TaskNamespaces(plan.Sandbox, states.At(plan.TaskId.Value)).RestoreFiles(pid);
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {

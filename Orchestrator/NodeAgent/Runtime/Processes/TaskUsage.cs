@@ -14,7 +14,7 @@ internal static class TaskUsage
         var processes = cgroup.Processes() ?? Processes(run);
         return new ContainerStats(
             cgroup.CpuNanoseconds() ?? processes.Sum(entry => entry.CpuTicks) * KernelFiles.NanosecondsPerTick,
-            cgroup.MemoryBytes() ?? processes.Sum(OwnBytes),
+            cgroup.MemoryBytes() ?? processes.Sum(PrivateBytes),
             plan.Limits.MemoryBytes,
             processes.Count)
         {
@@ -34,7 +34,7 @@ internal static class TaskUsage
     }
 
     /// <summary>Resident minus shared memory: the second and third fields of <c>statm</c>, in pages.</summary>
-    private static long OwnBytes(ProcEntry entry)
+    private static long PrivateBytes(ProcEntry entry)
     {
         var fields = ProcFiles.TryRead($"/proc/{entry.Pid}/statm").Split(' ');
         return fields.Length < 3 ? 0 : (long.Parse(fields[1]) - long.Parse(fields[2])) * Environment.SystemPageSize;

@@ -13,7 +13,7 @@ internal static class TasksScope
     private const string Name = "swarmnet-tasks";
 
     /// <summary>A cgroup whose process keeps the scope alive without tasks. Only leaves can hold processes.</summary>
-    private const string Keeper = "keeper";
+    private const string Placeholder = "keeper";
 
     /// <summary>0 means the writing process. Newer versions of systemd-run would turn $$ into $.</summary>
     internal const string Script = "exec </dev/null >/dev/null 2>&1; "
@@ -31,20 +31,20 @@ internal static class TasksScope
             || ProgramPath.Find("systemd-run", ProgramPath.Default, "/") is not { } program)
             return null;
         var group = $"{mount}/system.slice/{Name}.scope";
-        if (!HasKeeper(group) && !TryStart(program, group))
+        if (!HasPlaceholder(group) && !TryStart(program, group))
             return null;
-        var begin = Environment.TickCount64;
-        while (!HasKeeper(group))
+        var start = Environment.TickCount64;
+        while (!HasPlaceholder(group))
         {
-            if (Environment.TickCount64 - begin > StartTimeout.TotalMilliseconds)
+            if (Environment.TickCount64 - start > StartTimeout.TotalMilliseconds)
                 return null;
-            ShimProcess.Pause(milliseconds: 10);
+            ShimProcess.Sleep(milliseconds: 10);
         }
 
         return group;
     }
 
-    private static bool HasKeeper(string group) => ProcFiles.TryRead($"{group}/{Keeper}/cgroup.procs").Length > 0;
+    private static bool HasPlaceholder(string group) => ProcFiles.TryRead($"{group}/{Placeholder}/cgroup.procs").Length > 0;
 
     /// <summary>Starts the keeper process, which outlives the daemon.</summary>
     private static bool TryStart(string program, string group)
@@ -55,7 +55,7 @@ internal static class TasksScope
             [
                 "--scope", "--quiet", "--collect", $"--unit={Name}", "--slice=system.slice", "--property=Delegate=yes",
                 "--property=TasksMax=infinity", // else all tasks together share what systemd gives one service
-                "--description=Tasks of swarmnet", "/bin/sh", "-c", Script, $"{group}/{Keeper}",
+                "--description=Tasks of swarmnet", "/bin/sh", "-c", Script, $"{group}/{Placeholder}",
             ]));
             return true;
         }

@@ -36,7 +36,7 @@ internal sealed class CommandProcess(ProcEntry leader)
             await Task.Delay(PollInterval, time);
         }
         if (IsRunning)
-            await EndAsync(time);
+            await StopAsync(time);
 
         // A shell may have forked since the scan.
         static void KillIfChildless(int pid)
@@ -47,7 +47,7 @@ internal sealed class CommandProcess(ProcEntry leader)
     }
 
     /// <summary>Sends SIGHUP to the session and its descendants, and SIGKILL after a grace period.</summary>
-    public async Task EndAsync(TimeProvider time)
+    public async Task StopAsync(TimeProvider time)
     {
         var members = Members([]);
         var shells = members.FindAll(ReapsAfterInterrupt);
@@ -83,7 +83,7 @@ internal sealed class CommandProcess(ProcEntry leader)
             && name.EndsWith("sh", StringComparison.Ordinal) && !script.Contains("trap ", StringComparison.Ordinal);
     }
 
-    private static bool IsAlive(ProcEntry process) => ProcFiles.Lives(process.Pid, process.StartTicks);
+    private static bool IsAlive(ProcEntry process) => ProcFiles.IsAlive(process.Pid, process.StartTicks);
 
     /// <param name="known">earlier members, whose parents may have exited since</param>
     private List<ProcEntry> Members(List<ProcEntry> known)

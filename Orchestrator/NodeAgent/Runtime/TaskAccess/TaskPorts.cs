@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Runtime.TaskAccess;
 internal static class TaskPorts
 {
     private const int InternetFamily6 = 10;
-    private const int Streams = 1;
+    private const int StreamSocket = 1;
 
     /// <summary>Reached only when the listener's backlog is full or a firewall drops the packets.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
@@ -66,6 +66,6 @@ internal static class TaskPorts
                 TaskFailure.Failed, $"port forwarding needs a root daemon on the task's node: {e.Message}");
         }
         var number = family == AddressFamily.InterNetwork ? LibC.AF_INET : InternetFamily6;
-        return LibC.socket(number, Streams | LibC.O_CLOEXEC, 0);
+        return LibC.socket(number, StreamSocket | LibC.O_CLOEXEC, 0);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)
         {
-            throw TreeWire.At(_path, e); // .NET reports a file that is too large as an argument out of range
+            throw TreeWire.ErrorAt(_path, e); // .NET reports a file that is too large as an argument out of range
         }
         var (isFinal, digest) = (input.ReadBoolean(), input.ReadHash());
         if (isFinal)

@@ -9,7 +9,7 @@ internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
     public bool IsFinal { get; init; }
 
     /// <summary>A stamp younger than this may survive a further change, because timestamps are coarse.</summary>
-    public TimeSpan Guard { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan MinStampAge { get; init; } = TimeSpan.FromSeconds(2);
 }
 
 /// <summary>
@@ -51,7 +51,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw TreeWire.At(_path, e);
+            throw TreeWire.ErrorAt(_path, e);
         }
         TreeIndex.WriteEnd(index);
         output.Write(pass.IsFinal);
@@ -88,7 +88,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
 
     private void Visit(SafeFileHandle file, string name, int depth)
     {
-        var settled = pass.Clock.GetUtcNow() - pass.Guard;
+        var settled = pass.Clock.GetUtcNow() - pass.MinStampAge;
         var status = TreeCalls.StatusOf(file);
         _summary.Add(depth, name, status);
         var original = status.Type == TreeStatus.Directory ? null : EarlierNameOf(status);

@@ -94,7 +94,7 @@ internal static class TreeWire
             ? name
             : throw Invalid("a file name is not valid");
 
-    public static InvalidDataException Invalid(string why) => new($"the transfer is corrupt: {why}");
+    public static InvalidDataException Invalid(string reason) => new($"the transfer is corrupt: {reason}");
 
     public static void RequireDepth(int depth)
     {
@@ -103,7 +103,7 @@ internal static class TreeWire
     }
 
     /// <summary>Adds the path to the failure of a call.</summary>
-    public static IOException At(IEnumerable<string> path, Exception cause)
+    public static IOException ErrorAt(IEnumerable<string> path, Exception cause)
     {
         var text = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(string.Join('/', path)));
         var shown = string.Concat(text.Take(MaxNameBytes).Select(c => char.IsControl(c) ? '?' : c));

@@ -77,7 +77,7 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
         var replicas = (int)Math.Min(
             stop.After.ReplicasOf(stop.Service), decidedOn.ReplicasOf(decidedOn.Service(stop.Service.Id)!));
         SafetyViolation.Unless(
-            ready.Contains(stop.Task.Place) || replicas - ready.Count <= budget,
+            ready.Contains(stop.Task.SlotKey) || replicas - ready.Count <= budget,
             "voluntary stops stay within the budget",
             () => $"{stop}, which leaves {ready.Count} of {replicas} replicas ready with a budget of {budget}");
     }
@@ -89,13 +89,13 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
             return;
         var (ready, spec) = (stop.ReadyPlacesOf(stop.Service), stop.DecidedOn.Service(stop.Service.Id)!.Spec);
         var missing = stop.DecidedOn.TasksOf(stop.Service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete && !ready.Contains(task.Place)
-                && stop.DecidedOn.Node(task.OnlyNode!.Value) is { Spec.Availability: Availability.Active } node
+            .Where(task => task.Desired <= TaskState.Complete && !ready.Contains(task.SlotKey)
+                && stop.DecidedOn.Node(task.PinnedNode!.Value) is { Spec.Availability: Availability.Active } node
                 && Satisfies(node, spec))
-            .Select(task => task.Place).ToHashSet();
+            .Select(task => task.SlotKey).ToHashSet();
         var isExcluded = !Satisfies(stop.Node, spec);
         SafetyViolation.Unless(
-            isExcluded ? ready.Count > 0 : !missing.Contains(stop.Task.Place) || missing.Count <= budget,
+            isExcluded ? ready.Count > 0 : !missing.Contains(stop.Task.SlotKey) || missing.Count <= budget,
             "a global service stays available",
             () => $"{stop}, which leaves {ready.Count} tasks ready and {missing.Count} missing with a budget of {budget}");
     }
@@ -145,7 +145,7 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
             .. from task in After.TasksOf(service.Id).Values
                where IsReady(After, task)
                    || (!IsToldToStop(task) && DecidedOn.Task(task.Id) is { } known && IsReady(DecidedOn, known))
-               select task.Place,
+               select task.SlotKey,
         ];
 
         public override string ToString() => $"{After.NameOf(Task)} ({Task.Id}) is stopped ({Task.Eviction?.Reason})";

@@ -34,7 +34,7 @@ internal sealed class BackupChecker(DataScenario scenario)
         {
             if (run.IsRestore && !_goodAtRequest.ContainsKey(run.Id))
                 _goodAtRequest[run.Id] = _goodAtRequest.GetValueOrDefault(run.Group) ?? new(_good, StringComparer.Ordinal);
-            if (run.Phase != BackupPhase.Succeeded || earlier[run.Id].IsOver)
+            if (run.Phase != BackupPhase.Succeeded || earlier[run.Id].IsFinished)
                 continue;
             var snapshot = scenario.Restic[run.Snapshot];
             Require(snapshot.Volume == EngineNames.Of(run.Namespace, run.Volume), $"{run.Subject} has {snapshot}");

@@ -72,7 +72,7 @@ internal sealed class BackupWork(DataScenario scenario, Office office)
                 : null;
             scenario.Restic.Run(node, request, task?.Id, result => office.After(TimeSpan.Zero, () => Receive(result)));
         }
-        catch (BackupRunException e)
+        catch (StorageException e)
         {
             Finish(run, new ResticResult { Error = e.Message }, plan.Listings);
         }

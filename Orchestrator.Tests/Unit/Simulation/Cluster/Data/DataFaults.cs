@@ -42,7 +42,7 @@ internal sealed class DataFaults(DataScenario scenario)
         foreach (var (old, node) in StateChanges.Updated(before.Nodes, after.Nodes))
             if (node.IsDown && !old.IsDown && scenario.Has(Operation.Restore))
                 foreach (var copy in after.VolumesOn(node.Id).Where(copy => copy.IsActive))
-                    if (copy.PlainName == Specs.DumpedVolume || scenario.OneIn(4))
+                    if (copy.DisplayName == Specs.DumpedVolume || scenario.OneIn(4))
                         scenario.Later(0, 2, () => new VolumeCommands(scenario, copy.Name).Restore(node: null));
     }
 

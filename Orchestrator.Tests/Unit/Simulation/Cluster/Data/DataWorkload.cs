@@ -70,8 +70,8 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
             request();
             return false;
         }
-        if (State.All(StoredKinds.BackupRuns).Values.Any(run => !run.IsOver)
-            || State.All(StoredKinds.VolumeMoves).Values.Any(move => !move.IsOver))
+        if (State.All(StoredKinds.BackupRuns).Values.Any(run => !run.IsFinished)
+            || State.All(StoredKinds.VolumeMoves).Values.Any(move => !move.IsFinished))
             return false;
         if (scenario.Backups.Unverified.FirstOrDefault() is not { } volume)
             return true;
@@ -158,7 +158,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         // A restore of one volume to another node warns that its task needs the other one there too.
         foreach (var task in State.Tasks.Values.Where(State.IsUnplaced))
             if (VolumeMounts.Of(State, task).SelectMany(mount => CurrentCopies.Of(State, mount.Name)).ToList() is [var first, var second]
-                && first.NodeId != second.NodeId && State.All(StoredKinds.VolumeMoves).Values.All(move => move.IsOver))
+                && first.NodeId != second.NodeId && State.All(StoredKinds.VolumeMoves).Values.All(move => move.IsFinished))
                 yield return () => new VolumeCommands(scenario, second.Name).Move(scenario.HostOf(first.NodeId));
         foreach (var service in State.Services.Values)
         {

@@ -25,7 +25,7 @@ internal sealed class DowntimeChecker(DataScenario scenario)
             if (old.Desired != TaskState.Running || task.Desired != TaskState.Shutdown)
                 continue;
             var others = after.TasksOf(task.ServiceId).Values
-                .Where(one => one.Id != task.Id && one.Place == task.Place && !one.Status.State.IsTerminal()).ToArray();
+                .Where(one => one.Id != task.Id && one.SlotKey == task.SlotKey && !one.Status.State.IsTerminal()).ToArray();
             if (others is [{ Desired: TaskState.Ready, Status.State: TaskState.Ready, Restart.Failures: 0 } next]
                 && next.NodeId == task.NodeId && after.Node(task.NodeId!.Value) is { IsDown: false })
             {

@@ -10,7 +10,7 @@ internal sealed class EffectObserver(DataScenario scenario)
         Trace(before, after);
         var moves = StateChanges.Updated(before.All(StoredKinds.VolumeMoves), after.All(StoredKinds.VolumeMoves));
         foreach (var (old, move) in moves)
-            if (!old.IsOver && move.Phase == VolumeMovePhase.Completed)
+            if (!old.IsFinished && move.Phase == VolumeMovePhase.Completed)
                 scenario.Count(move.Drain.Length > 0 ? Effect.MoveByDrain : Effect.Move);
         foreach (var (old, task) in StateChanges.Updated(before.Tasks, after.Tasks))
             if (old.Desired == TaskState.Running && task.Desired == TaskState.Shutdown)
@@ -30,8 +30,8 @@ internal sealed class EffectObserver(DataScenario scenario)
             scenario.Count(Effect.MovedByLabel);
         else if (!TaskFacts.Satisfies(node, service.Spec))
             scenario.Count(Effect.ConstraintApplied);
-        else if (task.Eviction is { Gentle: true })
-            scenario.Count(task.Eviction.Drains ? Effect.Drain : Effect.Rebalance);
+        else if (task.Eviction is { IsGraceful: true })
+            scenario.Count(task.Eviction.IsDrain ? Effect.Drain : Effect.Rebalance);
     }
 
     private void CountUpdate(UpdateStatus? old, Service service)

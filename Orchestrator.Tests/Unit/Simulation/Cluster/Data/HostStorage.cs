@@ -59,9 +59,9 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
         var image = task.Template.Container.Image;
         if (PushedReference.IsPushed(image) && !_images.ContainsKey(image))
             throw new RuntimeException(
-                _rejectedImages.Remove(image) ? RuntimeFailure.Rejected : RuntimeFailure.NotYet, $"no image {image}");
+                _rejectedImages.Remove(image) ? RuntimeFailure.Rejected : RuntimeFailure.Pending, $"no image {image}");
         if (task.RequiredVolumes.FirstOrDefault(volume => Find(volume) is null) is { } missing)
-            throw new RuntimeException(RuntimeFailure.NotYet, $"volume {missing.EngineName} is missing");
+            throw new RuntimeException(RuntimeFailure.Pending, $"volume {missing.EngineName} is missing");
         foreach (var mount in Specs.VolumeMountsOf(task.Template))
             CreateIfMissing(
                 Specs.VolumeOf(task.Namespace, mount, task.Slot), EngineNameOf(task, mount),

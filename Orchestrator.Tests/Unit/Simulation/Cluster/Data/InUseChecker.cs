@@ -73,7 +73,7 @@ internal sealed class InUseChecker(DataScenario scenario)
             if (volume.Content != scenario.Writes.ExpectedIn(volume.Name))
                 continue;
             scenario.Count(Effect.NodeHadData);
-            var shown = Namespaces.Qualify(EngineNames.NamespaceOf(volume.Name), EngineNames.Plain(volume.Name));
+            var shown = Namespaces.Qualify(EngineNames.NamespaceOf(volume.Name), EngineNames.DisplayName(volume.Name));
             SafetyViolation.Unless(listed.Contains(shown), "the manager warns before a node with data is removed", () => $"{volume}");
         }
     }

@@ -98,7 +98,7 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
     }
 
     private Task<IReadOnlyList<string>> BindProjectFileAsync(ManagerContext manager, ServiceSpec spec) =>
-        manager.UntilAcceptedAsync(state =>
+        manager.CommitAsync(state =>
         {
             var binder = new PathBinder(state, state.Node(scenario.Cluster.Hosts[0].Id)!, isLocal: true, scenario.Now);
             return binder.Bind([new PathUser(spec, [new ProjectPath { Source = Specs.ProjectFile }])]);

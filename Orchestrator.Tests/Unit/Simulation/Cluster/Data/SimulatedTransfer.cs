@@ -21,7 +21,7 @@ internal sealed class SimulatedTransfer(DataScenario scenario, Office office, Vo
     public void Send(TransferCommand command)
     {
         if (command != TransferCommand.Open)
-            Status = Status.Beginning(command, office.Now);
+            Status = Status.Starting(command, office.Now);
         if (!CheckEnds())
             return;
         var contents = Array.ConvertAll(_sent, volume => _source.Storage.Find(volume)!.Content);

@@ -165,7 +165,7 @@ internal static class Specs
         Enumerable.Range(1, spec.Name == Database ? 3 : 1).SelectMany(slot => VolumesOf(spec, slot));
 
     /// <returns>the other volume of the same database member; null for other volumes</returns>
-    public static string? PartnerOf(string volume) => EngineNames.Plain(volume).Split('-') is [var kind, var slot]
+    public static string? PartnerOf(string volume) => EngineNames.DisplayName(volume).Split('-') is [var kind, var slot]
         ? EngineNames.Of(EngineNames.NamespaceOf(volume), $"{(kind == "data" ? "wal" : "data")}-{slot}")
         : null;
 

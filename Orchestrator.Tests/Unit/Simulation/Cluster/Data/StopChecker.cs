@@ -57,7 +57,7 @@ internal sealed class StopChecker(DataScenario scenario)
             return;
         scenario.Count(Effect.MemoryEviction);
         SafetyViolation.Unless(
-            after.SpecOf(task).Template.Container.Mounts.IsEmpty && task.OnlyNode is null,
+            after.SpecOf(task).Template.Container.Mounts.IsEmpty && task.PinnedNode is null,
             "a task that needs its node is not evicted for memory", () => $"{after.NameOf(task)} ({task.Id})");
     }
 

@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 internal static class TaskFacts
 {
     public static bool IsToldToStop(ServiceTask task) =>
-        task.Desired > TaskState.Complete || task.Eviction is { Gentle: false } || task.Suspension is not null;
+        task.Desired > TaskState.Complete || task.Eviction is { IsGraceful: false } || task.Suspension is not null;
 
     public static bool IsReady(StateSnapshot state, ServiceTask task) =>
         task is { Run: 0, Status: { State: TaskState.Running, Error: "" } } && !IsToldToStop(task)

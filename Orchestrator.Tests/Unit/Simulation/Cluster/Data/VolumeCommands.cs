@@ -13,7 +13,7 @@ namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 /// <param name="name">with its namespace's prefix</param>
 internal sealed class VolumeCommands(DataScenario scenario, string name)
 {
-    private readonly string _plain = EngineNames.Plain(name);
+    private readonly string _plain = EngineNames.DisplayName(name);
 
     public void SetPolicy(bool isScheduled) =>
         Write("volume backup --repository", manager => Backups(manager).SetPolicy(Specs.PolicyOf(_plain, isScheduled)));

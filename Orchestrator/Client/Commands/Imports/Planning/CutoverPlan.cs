@@ -44,7 +44,7 @@ internal sealed class CutoverPlan
     public List<ImportFinding> Findings { get; } = [];
 
     /// <summary>An earlier command has stopped every stack, and so has accepted the warnings.</summary>
-    public bool IsUnderWay => Services.Count > 0 && Services.GroupBy(move => move.Old.Unit)
+    public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.Unit)
         .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
 
     /// <summary>One plan for each group of linked stacks that has not moved yet.</summary>
@@ -106,7 +106,7 @@ internal sealed class CutoverPlan
             Running = _state.Old.RunningOf(service).Count,
         };
         if (!record.IsHandedOver)
-            record = record with { Phase = CutoverPhase.Stopping, Places = data.SlotNodesOf(service), Removed = [] };
+            record = record with { Phase = CutoverPhase.Stopping, SlotNodes = data.SlotNodesOf(service), Removed = [] };
         Services.Add(new(
             service, new SpecTranslation(_state, service, Findings).Translate(data), record, data.HostsOf(service)));
     }
@@ -118,12 +118,12 @@ internal sealed class CutoverPlan
             Findings.Add(new(
                 ImportState.Join(reason.SelectMany(link => new[] { link.First, link.Second })),
                 $"cut over together, because {reason.Key}"));
-        var leaving =
+        var crossing =
             from link in links
-            let other = link.Leaving(Units)
+            let other = link.OtherEnd(Units)
             where other is not null && !_state.IsMoved(other)
             group other by (link.Risk, link.Text);
-        foreach (var others in leaving)
+        foreach (var others in crossing)
         {
             var text = $"{ImportState.Join(others)} would stay in Swarm, but {others.Key.Text}: cut them over together";
             Findings.Add(others.Key.Risk is { } risk

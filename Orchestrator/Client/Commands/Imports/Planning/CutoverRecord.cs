@@ -44,7 +44,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     public int Running { get; init; }
 
     /// <summary>For each slot from 1, the id of the Swarm node with its data; empty if it has none.</summary>
-    public ImmutableArray<string> Places { get; init; } = [];
+    public ImmutableArray<string> SlotNodes { get; init; } = [];
 
     /// <summary>Ids of the swarmnet services that a rollback removes, to find their tasks afterwards.</summary>
     public ImmutableArray<string> Removed { get; init; } = [];
@@ -76,8 +76,8 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
                 {
                     Owner = (ulong?)json["owner"],
                     Running = (int?)json["running"] ?? 0,
-                    Places = Texts(json["places"]),
-                    Removed = Texts(json["removed"]),
+                    SlotNodes = Strings(json["places"]),
+                    Removed = Strings(json["removed"]),
                 };
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException
@@ -89,7 +89,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
             ExitCode.Failed, $"the label {Label} of Swarm service {spec["Name"]} is damaged or from a newer version",
             null, "Use the swarmnet version that began the cutover.");
 
-        static ImmutableArray<string> Texts(JsonNode? list) =>
+        static ImmutableArray<string> Strings(JsonNode? list) =>
             [.. (list?.AsArray() ?? []).Select(item => (string?)item ?? "")];
     }
 
@@ -139,7 +139,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
         changed["Labels"]![Label] = new JsonObject
         {
             ["phase"] = Phase.ToString(), ["cluster"] = Cluster, ["saved"] = Saved.DeepClone(), ["running"] = Running,
-            ["places"] = List(Places), ["removed"] = List(Removed), ["owner"] = Owner,
+            ["places"] = List(SlotNodes), ["removed"] = List(Removed), ["owner"] = Owner,
         }.ToJsonString();
         return changed;
     }

@@ -37,7 +37,7 @@ internal sealed class DataPlanner
 
     private NewCluster New => _state.New;
 
-    /// <inheritdoc cref="CutoverRecord.Places"/>
+    /// <inheritdoc cref="CutoverRecord.SlotNodes"/>
     public ImmutableArray<string> SlotNodesOf(OldService service) => [.. _slotNodes[service]];
 
     public IReadOnlyList<string> HostsOf(OldService service) =>
@@ -54,7 +54,7 @@ internal sealed class DataPlanner
         if (service.IsGlobal || storages.Count == 0)
             return [];
         var slotNodes = service.Slots
-            .Select(slot => service.Record?.Places.ElementAtOrDefault(slot - 1) ?? "").ToArray();
+            .Select(slot => service.Record?.SlotNodes.ElementAtOrDefault(slot - 1) ?? "").ToArray();
         if (service.Record is { Phase: not CutoverPhase.Returning })
             return slotNodes;
         var running = Old.RunningOf(service);
@@ -82,7 +82,7 @@ internal sealed class DataPlanner
         if (uses.Count == 0)
             return;
         var nodes = ChooseNodes(name, replicated);
-        foreach (var node in nodes.Where(_state.IsReached))
+        foreach (var node in nodes.Where(_state.IsReachable))
             if (!New.HostsWith(name).Contains(_state.HostOf(node)))
                 Block(subject, $"it does not exist on node {Old.NodeName(node)}");
         if (nodes is [var only])
@@ -125,7 +125,7 @@ internal sealed class DataPlanner
     /// <summary>Skips Swarm's existing services other than jobs, because <see cref="UnitLinks"/> covers them.</summary>
     private void WarnOfOtherWriters(string name)
     {
-        var writers = New.Engines.Containers.Where(container => !container.IsOfSwarmnet
+        var writers = New.Engines.Containers.Where(container => !container.IsSwarmnet
             && !Old.Services.Any(service => service.Id == container.ServiceId && !Old.IsJob(service))
             && container.Volumes.Any(mount => mount.Source == name && !mount.ReadOnly));
         foreach (var writer in writers)
@@ -137,7 +137,7 @@ internal sealed class DataPlanner
     private List<string> Search(string name)
     {
         var copies = New.HostsWith(name).Select(_state.OldNode).OfType<NodeDto>().Select(node => node.Id).ToList();
-        var unreachable = Old.Nodes.Where(node => !_state.IsReached(node.Id)).Select(node => node.Id).ToList();
+        var unreachable = Old.Nodes.Where(node => !_state.IsReachable(node.Id)).Select(node => node.Id).ToList();
         if (copies.Count > 1 || unreachable.Count > 0)
         {
             Block($"volume {name}", "no task uses it now, and "
@@ -202,7 +202,7 @@ internal sealed class DataPlanner
         var running = Old.RunningOf(service);
         var nodes = _slotNodes[service].Concat(running.Select(task => task.NodeId!)).Where(node => node.Length > 0);
         foreach (var node in nodes.Distinct())
-            if (!_state.IsReached(node))
+            if (!_state.IsReachable(node))
                 Block(subject, $"its data is on {Old.NodeName(node)}, which " + (_state.HostOf(node) is null
                     ? "is not a swarmnet node: join that host"
                     : "swarmnet cannot reach through Docker: see swarmnet node ls"));

@@ -36,7 +36,7 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
     public NodeDto? OldNode(string host) =>
         old.Nodes.Where(node => HostOf(node.Id) == host).MinBy(node => node.Status.State == "down");
 
-    public bool IsReached(string? oldId) => HostOf(oldId) is { } host && cluster.Engines.Reached.Contains(host);
+    public bool IsReachable(string? oldId) => HostOf(oldId) is { } host && cluster.Engines.Reachable.Contains(host);
 
     public IReadOnlyList<OldService> ServicesOf(IEnumerable<string> units) =>
         [.. old.Services.Where(item => units.Contains(item.Unit)).OrderBy(item => item.Name, StringComparer.Ordinal)];

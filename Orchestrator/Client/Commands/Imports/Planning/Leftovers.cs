@@ -8,7 +8,7 @@ internal sealed record Leftover(string Text, bool IsStuck);
 /// <param name="nodes">the nodes of the system that owns the tasks</param>
 /// <param name="hostOf">the swarmnet host name for a node id</param>
 internal sealed class Leftovers(
-    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf, Func<string, bool> isStopped)
+    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf, Func<string, bool> isAssumedDown)
 {
     /// <param name="dataHosts">swarmnet host names whose engines must confirm that no container is left</param>
     public IEnumerable<Leftover> Of(
@@ -19,7 +19,7 @@ internal sealed class Leftovers(
                 ? new($"container {container.Name} runs on {container.Host}, which its managers cannot reach: stop it "
                     + "there with docker stop", IsStuck: true)
                 : new($"container {container.Name} is still running on {container.Host}", IsStuck: false);
-        foreach (var host in dataHosts.Distinct().Where(host => !engines.Reached.Contains(host) && !isStopped(host)))
+        foreach (var host in dataHosts.Distinct().Where(host => !engines.Reachable.Contains(host) && !isAssumedDown(host)))
             yield return Unconfirmed(host);
         foreach (var task in tasks.Where(task => !CutoverRecord.IsHeld(task)
             && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected")))
@@ -30,7 +30,7 @@ internal sealed class Leftovers(
             }
             else if (!IsDown(node))
                 yield return new($"task {task.Id} on {NameOf(node)} has not ended", IsStuck: false);
-            else if (!isStopped(node) && !isStopped(NameOf(node)) && !IsGone(task, node))
+            else if (!isAssumedDown(node) && !isAssumedDown(NameOf(node)) && !HasEnded(task, node))
                 yield return Unconfirmed(NameOf(node));
     }
 
@@ -39,8 +39,8 @@ internal sealed class Leftovers(
             + $"--assume-down {node}", IsStuck: true);
 
     /// <summary>The engine's list proves the end only of a started task; any other might still start.</summary>
-    private bool IsGone(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
-        && hostOf(node) is { } host && engines.Reached.Contains(host);
+    private bool HasEnded(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
+        && hostOf(node) is { } host && engines.Reachable.Contains(host);
 
     private bool IsDown(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };
 

@@ -41,8 +41,8 @@ internal sealed record NewCluster
 }
 
 /// <summary>The live containers of both systems.</summary>
-/// <param name="Reached">host names of the swarmnet nodes whose engine responded</param>
-internal sealed record HostContainers(IReadOnlySet<string> Reached, IReadOnlyList<HostContainer> Containers);
+/// <param name="Reachable">host names of the swarmnet nodes whose engine responded</param>
+internal sealed record HostContainers(IReadOnlySet<string> Reachable, IReadOnlyList<HostContainer> Containers);
 
 internal sealed record HostContainer(string Host, string Id, string Name)
 {
@@ -53,7 +53,7 @@ internal sealed record HostContainer(string Host, string Id, string Name)
 
     public string ServiceName { get; init; } = "";
 
-    public bool IsOfSwarmnet { get; init; }
+    public bool IsSwarmnet { get; init; }
 
     public IReadOnlyList<MountDto> Volumes { get; init; } = [];
 }

@@ -32,21 +32,21 @@ internal sealed class ObjectPlan
             Add(node);
         foreach (var network in old.Networks.OrderBy(network => network.Name, StringComparer.Ordinal))
             if (network is { Scope: "swarm", Ingress: false, Name: not ("host" or "bridge" or "none") }
-                && IsWanted(networks.Contains(network.Name), network.Labels))
+                && IsSelected(networks.Contains(network.Name), network.Labels))
                 Add(network);
-        foreach (var config in Wanted(old.Configs, configs))
+        foreach (var config in Selected(old.Configs, configs))
             AddConfig(config);
-        foreach (var secret in Wanted(old.Secrets, secrets))
+        foreach (var secret in Selected(old.Secrets, secrets))
             AddSecret(secret);
         // Automatic subnets must not take the fixed ones.
         Networks = [.. Networks.OrderBy(network => network.Ipam is null)];
 
-        bool IsWanted(bool isUsed, IReadOnlyDictionary<string, string>? labels) => isUsed
+        bool IsSelected(bool isUsed, IReadOnlyDictionary<string, string>? labels) => isUsed
             || (StackNames.Of(labels) is { } stack ? units?.Contains(stack) != false && !state.IsMoved(stack)
                 : units is null);
 
-        IEnumerable<TaskFileDto> Wanted(IEnumerable<TaskFileDto> files, List<string> used) => files
-            .Where(file => IsWanted(used.Contains(file.Spec.Name!), file.Spec.Labels))
+        IEnumerable<TaskFileDto> Selected(IEnumerable<TaskFileDto> files, List<string> used) => files
+            .Where(file => IsSelected(used.Contains(file.Spec.Name!), file.Spec.Labels))
             .OrderBy(file => file.Spec.Name, StringComparer.Ordinal);
     }
 
@@ -87,7 +87,7 @@ internal sealed class ObjectPlan
             Findings.Add(new(subject, $"it is a {node.Spec.Role} in Swarm, and stays a {found.Spec.Role} in swarmnet"));
         foreach (var (name, value) in found.Spec.Labels ?? ImmutableDictionary<string, string>.Empty)
             if (labels.Remove(name, out var wanted) && wanted != value)
-                Existing(subject, $"its label {name} is {wanted} in Swarm, and stays {value} in swarmnet");
+                WarnExisting(subject, $"its label {name} is {wanted} in Swarm, and stays {value} in swarmnet");
         if (labels.Count > 0)
             Labels.Add(new(found, labels));
     }
@@ -99,7 +99,7 @@ internal sealed class ObjectPlan
         {
             if ((found.Driver, found.Internal, StackNames.Of(found.Labels))
                 != (network.Driver, network.Internal, StackNames.Of(network.Labels)))
-                Existing(subject, "swarmnet's network of that name is used, although its driver, internal flag or "
+                WarnExisting(subject, "swarmnet's network of that name is used, although its driver, internal flag or "
                     + "stack differs");
             return;
         }
@@ -150,7 +150,7 @@ internal sealed class ObjectPlan
         if (Find(_state.New.Configs, config) is not { } found)
             Configs.Add(config.Spec);
         else if (!(found.Spec.Data ?? default).Span.SequenceEqual((config.Spec.Data ?? default).Span))
-            Existing($"config {config.Spec.Name}", "swarmnet's config of that name is used, although its content "
+            WarnExisting($"config {config.Spec.Name}", "swarmnet's config of that name is used, although its content "
                 + "differs");
     }
 
@@ -167,7 +167,7 @@ internal sealed class ObjectPlan
                 Findings.Add(new(subject, "it is a template, which only a file can supply"));
         }
         else if (found.CreatedAt < secret.CreatedAt)
-            Existing(subject, "swarmnet's secret of that name is used, although it is older than Swarm's");
+            WarnExisting(subject, "swarmnet's secret of that name is used, although it is older than Swarm's");
         else
             Findings.Add(new(subject, "swarmnet's secret of that name is used"));
     }
@@ -175,6 +175,6 @@ internal sealed class ObjectPlan
     private static TaskFileDto? Find(IEnumerable<TaskFileDto> files, TaskFileDto wanted) =>
         files.FirstOrDefault(file => file.Spec.Name == wanted.Spec.Name);
 
-    private void Existing(string subject, string text) =>
+    private void WarnExisting(string subject, string text) =>
         Findings.Add(ImportFinding.Warning(ImportRisks.Existing, subject, text));
 }

@@ -22,7 +22,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     {
         var spec = ServiceClient.SpecFrom(service.Original);
         var task = spec.TaskTemplate!;
-        foreach (var field in Dropped(service.Original, ServiceClient.ToJson(spec), ""))
+        foreach (var field in DroppedFields(service.Original, ServiceClient.ToJson(spec), ""))
             Warn(ImportRisks.Setting, $"swarmnet has no setting {field}");
         var labels = (spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
         spec.Labels = labels;
@@ -37,7 +37,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         }
         if (spec.EndpointSpec?.Ports is { } ports)
             spec.EndpointSpec.Ports = [.. ports.Select(Port)];
-        if (task.ContainerSpec?.Image is { } image && !ImageName.IsFixed(image))
+        if (task.ContainerSpec?.Image is { } image && !ImageName.IsImmutable(image))
         {
             labels.TryAdd(ServiceOptions.Pull.Label, "missing");
             Note($"image {image} has no digest, so nodes keep the version that they have" + Availability(image));
@@ -45,17 +45,17 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         if (ServiceOptions.VolumeFailover.Read(state.New.Swarm.Spec.Labels) && data.HostsOf(service).Count > 0
             && labels.TryAdd(ServiceOptions.VolumeFailover.Label, "false"))
             Note("it waits for its volumes, although the cluster's default is to fail over without them");
-        Mounts(spec);
+        CheckMounts(spec);
         return spec;
     }
 
     /// <summary>The paths of the non-empty fields that swarmnet's API types do not have.</summary>
-    private static IEnumerable<string> Dropped(JsonNode? original, JsonNode? kept, string path) => original switch
+    private static IEnumerable<string> DroppedFields(JsonNode? original, JsonNode? kept, string path) => original switch
     {
-        JsonObject { Count: > 0 } fields => fields.SelectMany(field => Dropped(
+        JsonObject { Count: > 0 } fields => fields.SelectMany(field => DroppedFields(
             field.Value, (kept as JsonObject)?[field.Key], path.Length == 0 ? field.Key : $"{path}.{field.Key}")),
         JsonArray items => items.SelectMany(
-            (item, at) => Dropped(item, (kept as JsonArray)?.ElementAtOrDefault(at), path)).Distinct(),
+            (item, at) => DroppedFields(item, (kept as JsonArray)?.ElementAtOrDefault(at), path)).Distinct(),
         JsonObject when kept is null && path.EndsWith(".Runtime", StringComparison.Ordinal) => [path],
         JsonValue value when kept is null && value.GetValueKind() != JsonValueKind.False
             && value.ToString() is not ("" or "0") => [path],
@@ -134,18 +134,18 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     private string Availability(string image) => state.New.Images.GetValueOrDefault(image) switch
     {
         null or [] => "; no swarmnet node has it, so it must be in a registry",
-        var hosts when state.New.Engines.Reached.Except(hosts).Any() =>
+        var hosts when state.New.Engines.Reachable.Except(hosts).Any() =>
             $"; it is only on {ImportState.Join(hosts)}: if it was built there, run swarmnet image push {image}",
         _ => "",
     };
 
-    private void Mounts(ServiceSpecDto spec)
+    private void CheckMounts(ServiceSpecDto spec)
     {
         var mounts = spec.Mounts().ToList();
         var ofImage = state.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
             .SelectMany(container => container.Volumes)
             .Where(mount => mount.Source is { Length: AnonymousNameLength } name && name.All(char.IsAsciiHexDigitLower)
-                && mounts.TrueForAll(own => own.Source != name));
+                && mounts.TrueForAll(other => other.Source != name));
         var temporary = TaskStorage.Of(service, state.New).Where(storage => storage.Kind == StorageKind.Temporary);
         var targets = temporary.Select(storage => storage.Mount).Concat(ofImage).Select(mount => mount.Target);
         foreach (var target in targets.Distinct())
@@ -155,7 +155,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
             else
                 Warn(ImportRisks.AnonymousVolume, $"{target} is a volume of one task, so the new tasks start with it "
                     + "empty; its data stays with the stopped container");
-        var unreachable = state.Old.RunningOf(service).Select(task => task.NodeId!).Where(id => !state.IsReached(id));
+        var unreachable = state.Old.RunningOf(service).Select(task => task.NodeId!).Where(id => !state.IsReachable(id));
         if (ImportState.Join(unreachable.Select(state.Old.NodeName)) is { Length: > 0 } nodes)
             Warn(ImportRisks.AnonymousVolume, $"swarmnet cannot see its containers on {nodes}: if its image has a "
                 + "VOLUME, the new tasks start with it empty");

@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 internal sealed record UnitLink(string First, string Second, string? Risk, string Text)
 {
     /// <returns>the end of the link that is outside these units; null unless exactly one end is</returns>
-    public string? Leaving(IReadOnlyCollection<string> units) =>
+    public string? OtherEnd(IReadOnlyCollection<string> units) =>
         units.Contains(First) == units.Contains(Second) ? null : units.Contains(First) ? Second : First;
 }
 
@@ -35,7 +35,7 @@ internal static partial class UnitLinks
             {
                 group.Add(next);
                 remaining.Remove(next);
-                next = links.Select(link => link.Leaving(group)).OfType<string>().FirstOrDefault(remaining.Contains);
+                next = links.Select(link => link.OtherEnd(group)).OfType<string>().FirstOrDefault(remaining.Contains);
             }
             groups.Add(group);
         }

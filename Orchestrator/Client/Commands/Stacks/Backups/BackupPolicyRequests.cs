@@ -4,16 +4,16 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
 /// <summary>The requests for the backup policies of one namespace.</summary>
-internal sealed class BackupPolicyRequests(NamespaceStep space)
+internal sealed class BackupPolicyRequests(NamespaceStep ns)
 {
     private readonly List<BackupPolicyStep> _warned = [];
     private int _sent;
 
     /// <param name="after">the writes of secrets and services, on which the validation of a policy depends</param>
-    public IEnumerable<StackRequest> Writes(IReadOnlyList<StackRequest> after) => space.Steps.Backups.Select(step =>
-        new StackRequest(space.Run, "update backup-policy", step.Volume, ct => SendAsync(step, ct))
+    public IEnumerable<StackRequest> Writes(IReadOnlyList<StackRequest> after) => ns.Steps.Backups.Select(step =>
+        new StackRequest(ns.Run, "update backup-policy", step.Volume, ct => SendAsync(step, ct))
         {
-            Subject = $"backup policy {step.Volume}", Body = step.Wanted, Place = step.Place, After = after,
+            Subject = $"backup policy {step.Volume}", Body = step.Wanted, Location = step.Location, After = after,
             Lines =
             [
                 $"{(step.Before is null ? "Creating" : "Updating")} backup policy {step.Volume}",
@@ -21,8 +21,8 @@ internal sealed class BackupPolicyRequests(NamespaceStep space)
             ],
         });
 
-    public IEnumerable<StackRequest> Removals() => space.Steps.RemovedBackups.Select(policy =>
-        new StackRequest(space.Run, "remove backup-policy", policy.Volume, ct => RemoveAsync(policy.Volume, ct))
+    public IEnumerable<StackRequest> Removals() => ns.Steps.RemovedBackups.Select(policy =>
+        new StackRequest(ns.Run, "remove backup-policy", policy.Volume, ct => RemoveAsync(policy.Volume, ct))
         {
             Subject = $"removing backup policy {policy.Volume}", Phase = DeploymentPhases.Prune,
             Lines = [$"Removing backup policy {policy.Volume}"],
@@ -31,7 +31,7 @@ internal sealed class BackupPolicyRequests(NamespaceStep space)
     private async Task SendAsync(BackupPolicyStep step, CancellationToken ct)
     {
         List<string> warnings = [.. await SetAsync(step)];
-        if (++_sent < space.Steps.Backups.Length)
+        if (++_sent < ns.Steps.Backups.Length)
         {
             if (warnings.Count > 0)
                 _warned.Add(step);
@@ -40,11 +40,11 @@ internal sealed class BackupPolicyRequests(NamespaceStep space)
         // Warnings compare the policies of a task's volumes, so only those after the last write are accurate.
         foreach (var earlier in _warned)
             warnings.AddRange(await SetAsync(earlier));
-        ServiceUpdateCalls.Warn(space.Run, [.. warnings.Distinct()]);
+        ServiceUpdateCalls.Warn(ns.Run, [.. warnings.Distinct()]);
 
         async Task<IReadOnlyList<string>> SetAsync(BackupPolicyStep item) =>
-            (await space.Run.Api.SetBackupPolicyAsync(item.Volume, item.Wanted, ct)).Warnings;
+            (await ns.Run.Api.SetBackupPolicyAsync(item.Volume, item.Wanted, ct)).Warnings;
     }
 
-    private Task RemoveAsync(string volume, CancellationToken ct) => space.Run.Api.RemoveBackupPolicyAsync(volume, ct);
+    private Task RemoveAsync(string volume, CancellationToken ct) => ns.Run.Api.RemoveBackupPolicyAsync(volume, ct);
 }

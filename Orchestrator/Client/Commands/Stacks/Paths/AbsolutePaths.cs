@@ -20,7 +20,7 @@ internal static class AbsolutePaths
             let path = MountSources.Normalize(mount.Source!)
             where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
             select new Use(path, step, mount)).ToList();
-        uses.ForEach(KeepCreation);
+        uses.ForEach(KeepCreateOption);
         var written = uses.FindAll(use => use is { Step.Before: null, Mount.ReadOnly: false });
         var found = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var added in uses.Where(use => use.Before is null).GroupBy(use => use.Path))
@@ -42,7 +42,7 @@ internal static class AbsolutePaths
     }
 
     /// <summary>Dropping the option that the first deployment has added would replace the tasks.</summary>
-    private static void KeepCreation(Use use)
+    private static void KeepCreateOption(Use use)
     {
         if (use.Before?.BindOptions is { CreateMountpoint: true })
             use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };

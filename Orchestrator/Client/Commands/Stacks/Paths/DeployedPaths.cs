@@ -66,8 +66,8 @@ internal sealed class DeployedPaths(
             .FirstOrDefault(item => item.Target == Path.TrimEndingDirectorySeparator(target));
         if (mount?.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is not { } root)
             return null;
-        var isWhole = mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, root);
-        return isWhole ? root : Path.Join(root == PathNames.Project ? "." : root, mount.VolumeOptions.Subpath);
+        var isRoot = mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, root);
+        return isRoot ? root : Path.Join(root == PathNames.Project ? "." : root, mount.VolumeOptions.Subpath);
     }
 
     public bool IsMounted(string volume) => _mounted.Contains(volume);

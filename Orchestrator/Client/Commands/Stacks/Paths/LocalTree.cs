@@ -48,7 +48,7 @@ internal sealed class LocalTree
         var tree = new LocalTree();
         try
         {
-            tree.Root = host.Examine(path, true);
+            tree.Root = host.Stat(path, true);
             tree.Add(host, path, "", tree.Root, excluded);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -74,9 +74,9 @@ internal sealed class LocalTree
     }
 
     /// <summary>The bundle as if checked out with another umask. Entries with an explicit mode keep it.</summary>
-    public byte[] PackAsWith(UnixFileMode ownUmask, UnixFileMode otherUmask) => FileBundle.Pack(
+    public byte[] PackWithUmask(UnixFileMode localUmask, UnixFileMode otherUmask) => FileBundle.Pack(
     [
-        .. _entries.Values.Select(entry => _local.Contains(entry.Name) && entry.Mode == ModeWith(entry, ownUmask)
+        .. _entries.Values.Select(entry => _local.Contains(entry.Name) && entry.Mode == ModeWith(entry, localUmask)
             ? entry with { Mode = ModeWith(entry, otherUmask) }
             : entry),
     ]);
@@ -96,30 +96,30 @@ internal sealed class LocalTree
     private static UnixFileMode ModeWith(BundleEntry entry, UnixFileMode umask) =>
         (entry.Mode.HasFlag(UnixFileMode.UserExecute) ? FileBundle.Permissions : UploadModes.ReadAndWrite) & ~umask;
 
-    private void Add(CliContext host, string path, string name, FileStat? facts, IReadOnlyCollection<string> excluded)
+    private void Add(CliContext host, string path, string name, FileStat? stat, IReadOnlyCollection<string> excluded)
     {
-        if (facts is null || facts.Kind == PathKind.Special || excluded.Contains(name))
+        if (stat is null || stat.Kind == PathKind.Special || excluded.Contains(name))
             return;
         if (_entries.Count == FileBundle.MaxEntries)
             throw new IOException(TooLarge);
-        var mode = facts.Mode & FileBundle.Permissions;
-        _entries[name] = facts.Kind switch
+        var mode = stat.Mode & FileBundle.Permissions;
+        _entries[name] = stat.Kind switch
         {
             PathKind.Link => new(name, BundleKind.Link, mode, Encoding.UTF8.GetBytes(host.ReadLink(path) ?? "")),
             PathKind.File => new(name, BundleKind.Regular, mode, ReadContent(host, path)),
             _ => new(name, BundleKind.Folder, mode, []),
         };
         _bytes += _entries[name].Content.Length;
-        if (facts.Kind != PathKind.Link)
+        if (stat.Kind != PathKind.Link)
             _local.Add(name);
-        if (facts.Kind != PathKind.Directory)
+        if (stat.Kind != PathKind.Directory)
             return;
         foreach (var child in host.ListFolder(path) ?? [])
         {
             if (IsPlaceholder(child) || child is ".git" or UploadNames.Record)
                 continue;
             var below = Path.Join(path, child);
-            Add(host, below, Path.Join(name, child), host.Examine(below, false), excluded);
+            Add(host, below, Path.Join(name, child), host.Stat(below, false), excluded);
         }
     }
 

@@ -18,7 +18,7 @@ internal static class MovedPaths
             from mount in service.Spec.Mounts()
             let name = plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")
             let old = deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
-            where name is not null && old is not null && !names.Contains(old) && HaveSameEnd(name, old)
+            where name is not null && old is not null && !names.Contains(old) && HaveSameSuffix(name, old)
                 && !deployed.HasVolumeOf(name)
             select (Name: name, Old: old)).Distinct().ToList();
         foreach (var (name, old) in moves)
@@ -39,8 +39,8 @@ internal static class MovedPaths
         var names = plan.ProjectPaths.Values.ToHashSet();
         foreach (var name in names.Where(name => !deployed.IsInUse(name) && deployed.VolumePaths([name]).Count == 0))
         {
-            var former = ((string[])["./", "./../", "./../../"]).Select(start => start + EndOf(name))
-                .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameEnd(name, other)))
+            var former = ((string[])["./", "./../", "./../../"]).Select(start => start + SuffixOf(name))
+                .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(name, other)))
                 .FirstOrDefault(other => !names.Contains(other) && deployed.HasVolumeOf(other));
             if (former is not null)
                 throw new CliException(
@@ -61,12 +61,12 @@ internal static class MovedPaths
             : null;
     }
 
-    private static bool HaveSameEnd(string name, string other)
+    private static bool HaveSameSuffix(string name, string other)
     {
-        var (x, y) = ($"/{EndOf(name)}", $"/{EndOf(other)}");
+        var (x, y) = ($"/{SuffixOf(name)}", $"/{SuffixOf(other)}");
         return x.EndsWith(y, StringComparison.Ordinal) || y.EndsWith(x, StringComparison.Ordinal);
     }
 
-    private static string EndOf(string name) =>
+    private static string SuffixOf(string name) =>
         string.Join('/', name.Split('/').SkipWhile(part => part is "." or ".."));
 }

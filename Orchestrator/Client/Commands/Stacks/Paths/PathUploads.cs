@@ -7,11 +7,11 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// Replaces bind mounts of project paths (relative to the Compose file, such as <c>./data</c>). A path that tasks write
 /// to becomes a volume, seeded with the local files. Other paths become uploads: secrets that contain the local files.
 /// </summary>
-/// <param name="uses">the result of <see cref="PathChoice"/></param>
+/// <param name="uses">the result of <see cref="PathSelection"/></param>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
     /// <summary>The advice for a volume that cannot be filled with the local files.</summary>
-    public const string Remedies = "If the image has these files, remove the mount. If tasks only read them, add :ro. "
+    public const string SeedingHint = "If the image has these files, remove the mount. If tasks only read them, add :ro. "
         + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
         + "To start again with the local files, remove the service and the volume.";
 
@@ -29,13 +29,13 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private readonly List<PathRoot> _roots = [];
     private readonly List<PathMount> _mounts = [];
     private readonly Dictionary<PathRoot, PlannedFile> _secrets = [];
-    private readonly List<(PathRoot Root, ComposeProblem Error)> _refusals = [];
+    private readonly List<(PathRoot Root, ComposeProblem Error)> _rejections = [];
     private readonly List<string> _warnings = [];
     private readonly List<ComposeProblem> _errors = [];
     private readonly List<(string Heading, string Path)> _notes = [];
 
     /// <summary>The paths that are too large or unreadable, for which <see cref="Apply"/> throws.</summary>
-    public IEnumerable<PathRoot> Refused => _refusals.Select(refusal => refusal.Root);
+    public IEnumerable<PathRoot> Rejected => _rejections.Select(item => item.Root);
 
     /// <summary>The content of each upload that is sent, by the name of its secret.</summary>
     public IReadOnlyDictionary<string, LocalTree> Trees => _secrets.Where(pair => pair.Value.Request is not null)
@@ -50,7 +50,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     public PathUploads Prepare()
     {
         FindVolumes();
-        foreach (var name in uses.Select(use => use.Name).Distinct().Where(name => VolumeAround(name) is null))
+        foreach (var name in uses.Select(use => use.Name).Distinct().Where(name => EnclosingVolume(name) is null))
             _roots.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
         _mounts.AddRange(uses.SelectMany(MountsFor));
         foreach (var group in _mounts.GroupBy(mount => mount.Root))
@@ -63,9 +63,9 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     public StackPlan Apply()
     {
         _warnings.ForEach(warning => run.Error.WriteLine($"Warning: {warning}"));
-        ComposeProblem[] errors = [.. _refusals.Select(item => item.Error), .. _errors];
+        ComposeProblem[] errors = [.. _rejections.Select(item => item.Error), .. _errors];
         if (errors.Length > 0)
-            throw ComposeFiles.Refusal(ExitCode.Usage, errors, areManifests: false);
+            throw ComposeFiles.ErrorOf(ExitCode.Usage, errors, areManifests: false);
         foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
             run.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
         foreach (var use in uses)
@@ -94,7 +94,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             .OrderByDescending(PathNames.DepthOf))
         {
             var tree = Read(name);
-            if (LeavesVolume(name, tree))
+            if (BecomesUpload(name, tree))
                 continue;
             if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, name)))
                 AddVolume(name, tree, isFile: true);
@@ -104,7 +104,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         foreach (var writers in uses.Where(use => !use.Mount.ReadOnly).GroupBy(use => use.Name)
             .OrderBy(group => PathNames.DepthOf(group.Key)))
         {
-            if (VolumeAround(writers.Key) is not null)
+            if (EnclosingVolume(writers.Key) is not null)
                 continue;
             var tree = Read(writers.Key);
             if (!IsConfiguration(plan, writers, tree) && !writers.All(use => StaysReadOnly(use, tree)))
@@ -113,16 +113,16 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     }
 
     /// <summary>Adding <c>ro</c> for all writers turns a volume into an upload. The volume is kept.</summary>
-    private bool LeavesVolume(string name, LocalTree tree)
+    private bool BecomesUpload(string name, LocalTree tree)
     {
-        var (own, volume) = (uses.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
+        var (mounts, volume) = (uses.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
         var isWritten = uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(use.Name, name) is not null);
-        if (own.Count == 0 || isWritten)
+        if (mounts.Count == 0 || isWritten)
             return false;
         if (!deployed.IsMounted(volume))
             return deployed.UploadsOf(name).Any();
         var writers = deployed.WritersOf(volume).ToList();
-        if (!tree.HasFiles || writers.Count == 0 || writers.Except(own.Select(use => use.Service.Spec.Name)).Any())
+        if (!tree.HasFiles || writers.Count == 0 || writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any())
             return false;
         // A writer of a nested path needs the data in this volume.
         if (uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(name, use.Name) is { Length: > 0 }
@@ -140,7 +140,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private void AddVolume(string name, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(
         plan.Name, name, tree, isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.ObjectOf(plan.Name, name)));
 
-    private PathRoot? VolumeAround(string name) => _roots
+    private PathRoot? EnclosingVolume(string name) => _roots
         .Where(root => root.Volume is not null && PathNames.Within(root.Name, name) is not null)
         .MaxBy(root => PathNames.DepthOf(root.Name));
 
@@ -165,7 +165,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <summary>A folder also shows the volumes of the paths inside it.</summary>
     private IEnumerable<PathMount> MountsFor(PathUse use)
     {
-        var outer = VolumeAround(use.Name) ?? _roots.First(root => root.Name == use.Name);
+        var outer = EnclosingVolume(use.Name) ?? _roots.First(root => root.Name == use.Name);
         yield return new PathMount(use, outer, use.Target, PathNames.Within(outer.Name, use.Name)!);
         var covered = use.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
             .Where(target => PathNames.Within(use.Target, target) is { Length: > 0 }).ToList();
@@ -182,56 +182,56 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// an upload never gets one. Otherwise the local files are packed into a new secret.
     /// </summary>
     /// <returns>null if the path has no upload</returns>
-    private PlannedFile? SecretFor(PathRoot root, List<PathMount> own)
+    private PlannedFile? SecretFor(PathRoot root, List<PathMount> mounts)
     {
-        var (name, tree, place) = (root.Name, root.Tree, own[0].Use.Service.Place);
+        var (name, tree, location) = (root.Name, root.Tree, mounts[0].Use.Service.Location);
         var secret = PathNames.ObjectOf(plan.Name, name);
-        var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, place) : null;
+        var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, location) : null;
         var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
-        Describe(root, own, mayHaveData, isUploaded: earlier is not null);
+        Describe(root, mounts, mayHaveData, isUploaded: earlier is not null);
         var keepsUpload = root.Volume is null ? tree is { Root: null, Problem: null } : !tree.HasFiles;
         if ((earlier is not null && keepsUpload) || (root.Volume is not null && tree.IsEmpty))
             return earlier;
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
         {
-            ReportUnseededVolume(root, place);
+            ReportUnseededVolume(root, location);
             return null;
         }
-        own.ForEach(mount => mount.AddMountPoints(_mounts));
+        mounts.ForEach(mount => mount.AddMountPoints(_mounts));
         if (tree.Pack() is { } bundle)
         {
             if (root.Volume is null && !tree.HasFiles && earlier is null)
                 secret = PathNames.EmptyFolderOf(plan.Name, name);
-            return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, place);
+            return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, location);
         }
-        ReportUploadFailure(root, place, mayHaveData, isUploaded: earlier is not null);
+        ReportUploadFailure(root, location, mayHaveData, isUploaded: earlier is not null);
         return earlier;
     }
 
-    private void ReportUnseededVolume(PathRoot root, ComposePlace place)
+    private void ReportUnseededVolume(PathRoot root, SourceLocation location)
     {
         var problem = $"the local files in {root.Name} cannot be uploaded: volume {root.Volume} started without files";
         // A folder that is too large or unreadable is usually a developer's own database.
         if (root.Tree.Pack() is null)
             _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
         else if (root.Tree.HasFiles)
-            _errors.Add(new ComposeProblem(place, $"{problem}, and may have data. {Remedies}", IsError: true));
+            _errors.Add(new ComposeProblem(location, $"{problem}, and may have data. {SeedingHint}", IsError: true));
     }
 
-    private void ReportUploadFailure(PathRoot root, ComposePlace place, bool mayHaveData, bool isUploaded)
+    private void ReportUploadFailure(PathRoot root, SourceLocation location, bool mayHaveData, bool isUploaded)
     {
         var (name, tree) = (root.Name, root.Tree);
         if (mayHaveData && isUploaded)
-            _errors.Add(new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. {Remedies}",
+            _errors.Add(new ComposeProblem(location, $"{name} cannot be uploaded: {tree.Problem}. {SeedingHint}",
                 IsError: true));
         else if (mayHaveData)
             _warnings.Add($"volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
         else
-            _refusals.Add((root, new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. Put the files "
+            _rejections.Add((root, new ComposeProblem(location, $"{name} cannot be uploaded: {tree.Problem}. Put the files "
                 + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
     }
 
-    private void Describe(PathRoot root, List<PathMount> own, bool mayHaveData, bool isUploaded)
+    private void Describe(PathRoot root, List<PathMount> mounts, bool mayHaveData, bool isUploaded)
     {
         var (name, tree) = (root.Name, root.Tree);
         if (mayHaveData)
@@ -242,7 +242,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             _warnings.Add($"{name} is missing here, so tasks keep the files that were uploaded before");
         else if (!tree.HasFiles && (isUploaded || !VolumesInside(name).Any()))
             _warnings.Add($"{name} is missing or empty here, so tasks get an empty folder");
-        else if (!isUploaded && own.Exists(mount => !mount.Use.Mount.ReadOnly))
+        else if (!isUploaded && mounts.Exists(mount => !mount.Use.Mount.ReadOnly))
             _notes.Add((ReadOnlyUploads, name));
         else
             _notes.Add((KnownPaths, $"{name} -> read-only upload"));
@@ -254,14 +254,14 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var users = mount.Root.Volume is null
             ? [mount]
             : _mounts.FindAll(other => other.Root == mount.Root && !other.Use.Mount.ReadOnly);
-        var stated = users.Select(item => (item.Use.Container.User ?? "").Split(':'))
+        var declared = users.Select(item => (item.Use.Container.User ?? "").Split(':'))
             .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
         var earlier = deployed.UploadsOf(mount.Root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
         var local = mount.Root.Tree.IsEmpty ? null : mount.Root.Tree.Root;
         return new FileTargetDto
         {
-            Uid = stated?[0] ?? earlier?.Uid ?? $"{(uint)(local?.User ?? 0)}",
-            Gid = stated?[^1] ?? earlier?.Gid ?? $"{(uint)(local?.Group ?? 0)}",
+            Uid = declared?[0] ?? earlier?.Uid ?? $"{(uint)(local?.User ?? 0)}",
+            Gid = declared?[^1] ?? earlier?.Gid ?? $"{(uint)(local?.Group ?? 0)}",
         };
     }
 }

@@ -9,23 +9,23 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// </summary>
 internal static class SyncedPaths
 {
-    /// <param name="uses">the result of <see cref="PathChoice"/></param>
-    /// <param name="refused">see <see cref="PathUploads.Refused"/></param>
+    /// <param name="uses">the result of <see cref="PathSelection"/></param>
+    /// <param name="rejected">see <see cref="PathUploads.Rejected"/></param>
     /// <returns>the mounts that stay; none unless that resolves every refusal</returns>
     public static async Task<List<PathUse>> FindAsync(
-        Invocation run, DeployedPaths deployed, List<PathUse> uses, List<PathRoot> refused, CancellationToken ct)
+        Invocation run, DeployedPaths deployed, List<PathUse> uses, List<PathRoot> rejected, CancellationToken ct)
     {
         // A parent of a refused path stays a bind mount too, and so does everything in that parent.
-        var nested = uses.FindAll(use => refused.Exists(root => PathNames.Overlap(root.Name, use.Name)));
+        var nested = uses.FindAll(use => rejected.Exists(root => PathNames.Overlap(root.Name, use.Name)));
         var staying = uses.FindAll(use => nested.Exists(other => PathNames.Overlap(other.Name, use.Name)));
         // A bind mount would hide the data in an existing volume.
         if (staying.Count == 0 || deployed.VolumePaths([.. staying.Select(use => use.Name)]).Count > 0)
             return [];
-        var sources = staying.Where(use => refused.Exists(root => root.Name == use.Name)).Select(use => use.Source);
+        var sources = staying.Where(use => rejected.Exists(root => root.Name == use.Name)).Select(use => use.Source);
         var nodes = (await run.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;
         if (nodes.Count == 0)
             return [];
-        foreach (var root in refused)
+        foreach (var root in rejected)
             run.Error.WriteLine($"Warning: {root.Name} is not uploaded: {root.Tree.Problem}. Tasks mount the copy on "
                 + $"their node instead. These nodes have one: {string.Join(", ", nodes)}");
         return staying;

@@ -13,14 +13,14 @@ internal static class UploadModes
 {
     public const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
 
-    /// <summary>On the secret, in octal; absent for <see cref="Usual"/>, and in uploads before version 0.5.</summary>
+    /// <summary>On the secret, in octal; absent for <see cref="DefaultUmask"/>, and in uploads before version 0.5.</summary>
     private const string Label = "swarmnet.umask";
 
-    private const UnixFileMode Usual = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+    private const UnixFileMode DefaultUmask = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
     private const UnixFileMode Read = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     /// <param name="trees">see <see cref="PathUploads.Trees"/></param>
-    public static async Task<StackPlan> KeepAsync(
+    public static async Task<StackPlan> ReuseAsync(
         Invocation run, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees, CancellationToken ct)
     {
         if (trees.Count == 0)
@@ -28,21 +28,21 @@ internal static class UploadModes
         var stored = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct);
         var secrets = plan.Secrets.ToBuilder();
         foreach (var (index, file) in plan.Secrets.Index().Where(item => trees.ContainsKey(item.Item.Name)))
-            secrets[index] = await KeepAsync(
+            secrets[index] = await ReuseAsync(
                 run, file, trees[file.Name], stored.FirstOrDefault(item => item.Spec.Name == file.Name), ct);
         return plan with { Secrets = secrets.ToImmutable() };
     }
 
-    private static async Task<PlannedFile> KeepAsync(
+    private static async Task<PlannedFile> ReuseAsync(
         Invocation run, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
     {
-        var (request, local) = (file.Request!, UmaskOf(run.Context, file.Place.Source.Path));
+        var (request, local) = (file.Request!, UmaskOf(run.Context, file.Location.Source.Path));
         var other = stored is null ? local : UmaskOf(stored);
         if (other != local)
         {
-            if (await StackState.HasAsync(run, stored!, request, ct))
+            if (await StackState.HasDataAsync(run, stored!, request, ct))
                 return file with { Request = null };
-            if (await StackState.HasAsync(run, stored!, request with { Data = tree.PackAsWith(local, other) }, ct))
+            if (await StackState.HasDataAsync(run, stored!, request with { Data = tree.PackWithUmask(local, other) }, ct))
             {
                 if (((local ^ other) & Read) != 0)
                     run.Error.WriteLine($"Warning: {request.Labels![UploadNames.PathLabel]} keeps the modes of a "
@@ -50,7 +50,7 @@ internal static class UploadModes
                 return file with { Request = null };
             }
         }
-        if (local == Usual)
+        if (local == DefaultUmask)
             return file;
         var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal).Add(Label, Format(local));
         return file with { Request = request with { Labels = labels } };
@@ -58,9 +58,9 @@ internal static class UploadModes
 
     private static UnixFileMode UmaskOf(CliContext host, string composeFile)
     {
-        if (host.Examine(composeFile, true) is not { Kind: PathKind.File } facts)
-            return Usual;
-        var masked = ~(int)facts.Mode & 0b000_110_110;
+        if (host.Stat(composeFile, true) is not { Kind: PathKind.File } stat)
+            return DefaultUmask;
+        var masked = ~(int)stat.Mode & 0b000_110_110;
         // A umask that withholds reading also withholds execution.
         return (UnixFileMode)(masked | ((masked & (int)Read) >> 2));
     }
@@ -68,7 +68,7 @@ internal static class UploadModes
     private static UnixFileMode UmaskOf(TaskFileDto secret) =>
         secret.Spec.Labels?.GetValueOrDefault(Label) is ['0', >= '0' and <= '7', >= '0' and <= '7'] text
             ? (UnixFileMode)Convert.ToInt32(text, 8)
-            : Usual;
+            : DefaultUmask;
 
     private static string Format(UnixFileMode umask) => Convert.ToString((int)umask, 8).PadLeft(3, '0');
 }

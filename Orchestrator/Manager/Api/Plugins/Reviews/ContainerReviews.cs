@@ -13,7 +13,7 @@ internal static class ContainerReviews
     public static async Task<(JsonObject Body, IReadOnlyList<string> Warnings)> RunAsync(
         HttpContext http, ManagerContext manager, string name, JsonObject body, JsonNode? oldSpec = null)
     {
-        Texts.Plain("name", name);
+        TextChecks.NoControls("name", name);
         body = ContainerFieldNames.Normalize(body, isCreation: oldSpec is null);
         var spec = oldSpec is null ? body : new JsonObject { ["HostConfig"] = body.DeepClone() };
         var reviews = new PluginReviews(manager);

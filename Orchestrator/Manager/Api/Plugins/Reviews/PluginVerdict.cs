@@ -38,7 +38,7 @@ internal sealed record PluginVerdict(bool IsAllowed, string Reason, ImmutableArr
     {
         try
         {
-            return value.ValueKind == JsonValueKind.String ? redaction.Clean(value.GetString()!, MaxTextLength) : "";
+            return value.ValueKind == JsonValueKind.String ? redaction.Redact(value.GetString()!, MaxTextLength) : "";
         }
         catch (InvalidOperationException)
         {

@@ -54,14 +54,14 @@ internal static class ReviewEndpoint
         var old = isNew ? null : state.ServiceNamed(body.Name ?? "");
         if (old is not null)
         {
-            KeptDetails.Keep(body, old.Spec);
+            OmittedFields.Restore(body, old.Spec);
             AutoscaleRequests.KeepCount(body, state, old);
         }
         var spec = ServiceSpecMapper.Read(body) with
         {
             Namespace = isNew ? Namespaces.ToStored(newNamespace) : manager.Namespace,
         };
-        Texts.Plain("Name", spec.Name);
+        TextChecks.NoControls("Name", spec.Name);
         return SpecReview.OfService(
             state, old?.Spec, AutoscaledReplicas.ToStore(state, old, GeneratedTags.Pin(state, spec, old?.Spec)));
     }

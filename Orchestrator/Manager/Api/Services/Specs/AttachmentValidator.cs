@@ -13,8 +13,8 @@ internal static class AttachmentValidator
             throw ApiException.Bad($"{Field}: more than the limit of {Limits.Networks} networks");
         foreach (var network in networks)
         {
-            Texts.Word($"{Field}.Target", network.Network);
-            Texts.Labels($"{Field}.DriverOpts", network.DriverOptions);
+            TextChecks.Identifier($"{Field}.Target", network.Network);
+            TextChecks.Labels($"{Field}.DriverOpts", network.DriverOptions);
             if (network.Aliases.Length > Limits.Aliases)
                 throw ApiException.Bad($"{Field}.Aliases: more than the limit of {Limits.Aliases} aliases");
             foreach (var alias in network.Aliases)

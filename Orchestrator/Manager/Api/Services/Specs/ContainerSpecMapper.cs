@@ -15,14 +15,14 @@ internal static class ContainerSpecMapper
         return new ContainerSpec
         {
             Image = dto.Image ?? "",
-            Labels = Wire.Texts(dto.Labels),
-            Command = Wire.Texts(dto.Command),
-            Args = Wire.Texts(dto.Args),
+            Labels = Wire.Strings(dto.Labels),
+            Command = Wire.Strings(dto.Command),
+            Args = Wire.Strings(dto.Args),
             Hostname = dto.Hostname ?? "",
-            Env = Wire.Texts(dto.Env),
+            Env = Wire.Strings(dto.Env),
             Dir = dto.Dir ?? "",
             User = dto.User ?? "",
-            Groups = Wire.Texts(dto.Groups),
+            Groups = Wire.Strings(dto.Groups),
             Init = dto.Init,
             StopSignal = dto.StopSignal ?? "",
             StopGracePeriod = Wire.Time(dto.StopGracePeriod, "ContainerSpec.StopGracePeriod"),
@@ -31,11 +31,11 @@ internal static class ContainerSpecMapper
             ReadOnly = dto.ReadOnly,
             Mounts = Wire.List(dto.Mounts, MountMapper.Read),
             Health = dto.Healthcheck is { } health ? Health(health) : null,
-            Hosts = Wire.Texts(dto.Hosts),
+            Hosts = Wire.Strings(dto.Hosts),
             Dns = dto.DnsConfig is { } dns ? Dns(dns) : null,
-            Sysctls = Wire.Texts(dto.Sysctls),
-            CapabilityAdd = Wire.Texts(dto.CapabilityAdd),
-            CapabilityDrop = Wire.Texts(dto.CapabilityDrop),
+            Sysctls = Wire.Strings(dto.Sysctls),
+            CapabilityAdd = Wire.Strings(dto.CapabilityAdd),
+            CapabilityDrop = Wire.Strings(dto.CapabilityDrop),
             Ulimits = Wire.List(dto.Ulimits, ulimit =>
                 new Ulimit { Name = ulimit.Name ?? "", Soft = ulimit.Soft, Hard = ulimit.Hard }),
             OomScoreAdj = dto.OomScoreAdj,
@@ -81,7 +81,7 @@ internal static class ContainerSpecMapper
 
     private static HealthCheck Health(HealthcheckDto dto) => new()
     {
-        Test = Wire.Texts(dto.Test),
+        Test = Wire.Strings(dto.Test),
         Interval = Wire.Time(dto.Interval, "ContainerSpec.Healthcheck.Interval"),
         Timeout = Wire.Time(dto.Timeout, "ContainerSpec.Healthcheck.Timeout"),
         StartPeriod = Wire.Time(dto.StartPeriod, "ContainerSpec.Healthcheck.StartPeriod"),
@@ -101,9 +101,9 @@ internal static class ContainerSpecMapper
 
     private static DnsConfig Dns(DnsConfigDto dto) => new()
     {
-        Nameservers = Wire.Texts(dto.Nameservers),
-        Search = Wire.Texts(dto.Search),
-        Options = Wire.Texts(dto.Options),
+        Nameservers = Wire.Strings(dto.Nameservers),
+        Search = Wire.Strings(dto.Search),
+        Options = Wire.Strings(dto.Options),
     };
 
     private static DnsConfigDto Dns(DnsConfig dns) => new()

@@ -15,16 +15,16 @@ internal static class ContainerValidator
     public static void Check(ContainerSpec spec, ContainerSpec? before)
     {
         Image(spec.Image);
-        Texts.Labels("ContainerSpec.Labels", spec.Labels, before?.Labels);
-        Texts.NoZero("ContainerSpec.Command", spec.Command);
-        Texts.NoZero("ContainerSpec.Args", spec.Args);
+        TextChecks.Labels("ContainerSpec.Labels", spec.Labels, before?.Labels);
+        TextChecks.NoNul("ContainerSpec.Command", spec.Command);
+        TextChecks.NoNul("ContainerSpec.Args", spec.Args);
         Environment(spec.Env);
         Process(spec);
         Host(spec);
         foreach (var name in spec.CapabilityAdd.AddRange(spec.CapabilityDrop))
-            Texts.Word("ContainerSpec.CapabilityAdd and CapabilityDrop", name);
+            TextChecks.Identifier("ContainerSpec.CapabilityAdd and CapabilityDrop", name);
         foreach (var name in spec.Sysctls.Keys)
-            Texts.Word("ContainerSpec.Sysctls", name);
+            TextChecks.Identifier("ContainerSpec.Sysctls", name);
         foreach (var ulimit in spec.Ulimits)
             Limit(ulimit);
         Health(spec.Health);
@@ -50,7 +50,7 @@ internal static class ContainerValidator
         {
             if (entry.Length == 0 || entry[0] == '=')
                 throw ApiException.Bad($"ContainerSpec.Env: '{entry}' has no name; expected NAME=value");
-            Texts.NoZero("ContainerSpec.Env", entry);
+            TextChecks.NoNul("ContainerSpec.Env", entry);
             bytes += Encoding.UTF8.GetByteCount(entry);
         }
         if (bytes > Limits.EnvironmentBytes)
@@ -60,9 +60,9 @@ internal static class ContainerValidator
 
     private static void Process(ContainerSpec spec)
     {
-        Texts.NoZero("ContainerSpec.User", spec.User);
-        Texts.NoZero("ContainerSpec.Groups", spec.Groups);
-        Texts.NoZero("ContainerSpec.Dir", spec.Dir);
+        TextChecks.NoNul("ContainerSpec.User", spec.User);
+        TextChecks.NoNul("ContainerSpec.Groups", spec.Groups);
+        TextChecks.NoNul("ContainerSpec.Dir", spec.Dir);
         if (spec.Dir.Length > 0 && spec.Dir[0] != '/')
             throw ApiException.Bad($"ContainerSpec.Dir: '{spec.Dir}' is not an absolute path");
         if (spec.StopSignal.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('+' or '-')))
@@ -93,7 +93,7 @@ internal static class ContainerValidator
 
     private static void Limit(Ulimit ulimit)
     {
-        Texts.Word("ContainerSpec.Ulimits: name", ulimit.Name);
+        TextChecks.Identifier("ContainerSpec.Ulimits: name", ulimit.Name);
         var softIsAbove = ulimit.Hard != -1 && (ulimit.Soft == -1 || ulimit.Soft > ulimit.Hard);
         if (ulimit.Soft < -1 || ulimit.Hard < -1 || softIsAbove)
             throw ApiException.Bad($"ContainerSpec.Ulimits: {ulimit.Name}: the soft limit {ulimit.Soft} must not be "
@@ -108,7 +108,7 @@ internal static class ContainerValidator
         if (health.Test is not ([] or ["NONE"] or ["CMD", _, ..] or ["CMD-SHELL", _]))
             throw ApiException.Bad(
                 $"{field}.Test: expected [\"NONE\"], [\"CMD\", command, arguments…] or [\"CMD-SHELL\", line]");
-        Texts.NoZero($"{field}.Test", health.Test);
+        TextChecks.NoNul($"{field}.Test", health.Test);
         foreach (var time in (TimeSpan[])[health.Interval, health.Timeout, health.StartPeriod, health.StartInterval])
             if (time > TimeSpan.Zero && time < MinHealthDuration)
                 throw ApiException.Bad($"{field}: durations cannot be shorter than 1 ms");

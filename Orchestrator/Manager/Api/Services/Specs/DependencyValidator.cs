@@ -13,7 +13,7 @@ internal static class DependencyValidator
         if (!Dependencies.Of(spec).Any(dependency => dependency.Network))
             return;
         var container = spec.Template.Container;
-        var own = container switch
+        var setting = container switch
         {
             _ when spec.Endpoint is { Ports.IsEmpty: false } => "published ports",
             _ when !spec.Template.Networks.IsEmpty => "networks",
@@ -23,15 +23,15 @@ internal static class DependencyValidator
                 "DNS settings",
             _ => null,
         };
-        if (own is not null)
+        if (setting is not null)
             throw ApiException.Bad($"label {ServiceOptions.NetworkFrom.Label}: a task that shares another task's "
-                + $"network cannot have {own} of its own; set them on the service that owns the network");
+                + $"network cannot have {setting} of its own; set them on the service that owns the network");
     }
 
     /// <summary>Rejects dependency cycles, whose tasks would never start.</summary>
     public static void CheckCycles(Service service, StateSnapshot state)
     {
-        foreach (var (name, verb) in Named(service.Spec))
+        foreach (var (name, verb) in DependenciesOf(service.Spec))
             if (PathTo(service, name, state, []) is { } path)
                 throw path.Length == 1
                     ? ApiException.Bad($"service {service.Spec.Name} cannot {verb} itself")
@@ -42,7 +42,7 @@ internal static class DependencyValidator
                         ErrorCodes.DependencyCycle) { ConflictsWith = path };
     }
 
-    private static IEnumerable<(string Service, string Verb)> Named(ServiceSpec spec)
+    private static IEnumerable<(string Service, string Verb)> DependenciesOf(ServiceSpec spec)
     {
         foreach (var name in SpecReferences.Of(spec, ReferenceKind.SharedService))
             yield return (name, "share resources with");
@@ -58,7 +58,7 @@ internal static class DependencyValidator
             return [service.Spec.Name];
         if (state.ResolveService(name) is not { } other || !seen.Add(other.Id))
             return null;
-        foreach (var (next, _) in Named(other.Spec))
+        foreach (var (next, _) in DependenciesOf(other.Spec))
             if (PathTo(service, next, state, seen) is { } path)
                 return [other.Spec.Name, .. path];
         return null;

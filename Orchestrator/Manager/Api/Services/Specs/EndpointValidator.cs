@@ -30,7 +30,7 @@ internal static class EndpointValidator
         if (port.Published > MaxPort)
             throw ApiException.Bad($"EndpointSpec.Ports.PublishedPort: must be a port up to {MaxPort} (0 = the system "
                 + $"picks one), not {port.Published}");
-        Texts.Plain("EndpointSpec.Ports.Name", port.Name);
+        TextChecks.NoControls("EndpointSpec.Ports.Name", port.Name);
         if (port.PublishedEnd != 0 && (port.Published == 0 || port.PublishedEnd <= port.Published
             || port.PublishedEnd > MaxPort))
             throw ApiException.Bad($"EndpointSpec.Ports: {port.Published}-{port.PublishedEnd} is not a valid port "

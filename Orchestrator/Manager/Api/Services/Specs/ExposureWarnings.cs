@@ -9,7 +9,7 @@ internal static class ExposureWarnings
     /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
-        foreach (var warning in NetworkPolicyChecks.Warnings(spec, state).Concat(EscapedRules.Of(spec, state)))
+        foreach (var warning in NetworkPolicyChecks.Warnings(spec, state).Concat(BypassedRules.Of(spec, state)))
             yield return warning;
         if (NetworkPolicyChecks.OlderNodeWarning(spec, state) is { } older)
             yield return older;

@@ -10,7 +10,7 @@ internal static class FileReferenceValidator
     {
         Check("secret", spec.Secrets);
         Check("config", spec.Configs);
-        if (spec.NamesFiles)
+        if (spec.UsesFiles)
             Variables(spec);
     }
 
@@ -44,7 +44,7 @@ internal static class FileReferenceValidator
             if (file.Target.Length == 0)
                 throw ApiException.Bad(
                     $"malformed {kind} reference, no target provided: {file.Name} needs a File.Name");
-            Texts.NoZero($"{kind} {file.Name}: File.Name", file.Target);
+            TextChecks.NoNul($"{kind} {file.Name}: File.Name", file.Target);
             if (!IsNumber(file.User) || !IsNumber(file.Group))
                 throw ApiException.Bad($"{kind} {file.Name}: File.UID and File.GID must be numbers, not "
                     + $"'{file.User}' and '{file.Group}'");

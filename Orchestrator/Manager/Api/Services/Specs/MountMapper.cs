@@ -57,7 +57,7 @@ internal static class MountMapper
     private static VolumeOptions Volume(VolumeOptionsDto dto) => new()
     {
         NoCopy = dto.NoCopy,
-        Labels = Wire.Texts(dto.Labels),
+        Labels = Wire.Strings(dto.Labels),
         Subpath = dto.Subpath ?? "",
         Driver = dto.DriverConfig is { } driver ? TaskTemplateMapper.Driver(driver) : null,
     };

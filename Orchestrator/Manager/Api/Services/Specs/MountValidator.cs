@@ -21,8 +21,8 @@ internal static class MountValidator
 
     private static void Check(Mount mount)
     {
-        Texts.NoZero("ContainerSpec.Mounts", mount.Target);
-        Texts.NoZero("ContainerSpec.Mounts", mount.Source);
+        TextChecks.NoNul("ContainerSpec.Mounts", mount.Target);
+        TextChecks.NoNul("ContainerSpec.Mounts", mount.Source);
         if (mount.Target.Length == 0)
             throw ApiException.Bad("ContainerSpec.Mounts: a mount has no Target");
         switch (mount.Type)
@@ -53,7 +53,7 @@ internal static class MountValidator
             throw Invalid(mount, $"'{mount.Source}' is not a valid volume name; for a host path use type bind");
         if (mount.IsScratch() && ScratchValidator.ProblemOf(mount) is { } problem)
             throw Invalid(mount, problem);
-        Texts.Labels("ContainerSpec.Mounts.VolumeOptions.Labels", mount.Volume?.Labels ?? StringMap.Empty);
+        TextChecks.Labels("ContainerSpec.Mounts.VolumeOptions.Labels", mount.Volume?.Labels ?? StringMap.Empty);
     }
 
     private static void Tmpfs(Mount mount)

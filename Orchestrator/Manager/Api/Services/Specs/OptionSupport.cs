@@ -21,7 +21,7 @@ internal static class OptionSupport
         var stored = state.ServiceNamed(spec.Name)?.Spec;
         foreach (var option in OptionRules.Active(spec))
         {
-            var (ability, isHttp) = (option.RequiredNetworkAbility, GatewayRules.Owns(option.Label));
+            var (ability, isHttp) = (option.RequiredNetworkAbility, GatewayRules.IsProxyOption(option.Label));
             var wasActive = stored is not null && OptionRules.Active(stored).Contains(option);
             // A label that version 0.4 or earlier stored without knowing it must not block other changes.
             if ((ability != AgentAbilities.None || isHttp) && wasActive

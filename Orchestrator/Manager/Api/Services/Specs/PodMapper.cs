@@ -14,12 +14,12 @@ internal static class PodMapper
 
     /// <summary>One entry for each container of the pod; a container without a report is waiting.</summary>
     public static IReadOnlyList<PodContainerStatusDto>? Statuses(
-        PodSpec? pod, ImmutableArray<PodContainerStatus> seen) =>
+        PodSpec? pod, ImmutableArray<PodContainerStatus> reported) =>
         pod is null ? null : Wire.ListOrNull(pod.Containers, member => Status(
-            member, seen.FirstOrDefault(status => status.Name == member.Name) ?? new() { Name = member.Name }));
+            member, reported.FirstOrDefault(status => status.Name == member.Name) ?? new() { Name = member.Name }));
 
     /// <summary>Prefixes the error with the container's name.</summary>
-    public static ApiException In(string container, ApiException error) =>
+    public static ApiException ForContainer(string container, ApiException error) =>
         new(error.Status, $"container {container}: {error.Message}", error.Code);
 
     private static PodContainer Read(PodContainerDto dto)
@@ -40,19 +40,19 @@ internal static class PodMapper
                 Container = ContainerSpecMapper.Read(
                     dto.ContainerSpec ?? throw ApiException.Bad("ContainerSpec is required")),
                 Resources = dto.Resources is { } resources ? ResourceMapper.Read(resources) : null,
-                Options = Wire.Texts(dto.Options),
+                Options = Wire.Strings(dto.Options),
             };
         }
         catch (ApiException error)
         {
-            throw In(dto.Name, error);
+            throw ForContainer(dto.Name, error);
         }
     }
 
     private static PodContainerDto Write(PodContainer member) => new()
     {
         Name = member.Name,
-        Kind = Word(member.Kind),
+        Kind = KindName(member.Kind),
         ContainerSpec = ContainerSpecMapper.Write(member.Container),
         Resources = member.Resources is { } resources ? ResourceMapper.Write(resources) : null,
         Options = Wire.OrNull(member.Options),
@@ -61,7 +61,7 @@ internal static class PodMapper
     private static PodContainerStatusDto Status(PodContainer member, PodContainerStatus status) => new()
     {
         Name = member.Name,
-        Kind = Word(member.Kind),
+        Kind = KindName(member.Kind),
         State = status.State switch
         {
             PodContainerState.Waiting => "waiting",
@@ -74,7 +74,7 @@ internal static class PodMapper
         Ready = status.IsReady,
     };
 
-    public static string Word(PodContainerKind kind) => kind switch
+    public static string KindName(PodContainerKind kind) => kind switch
     {
         PodContainerKind.Init => PodContainerDto.Init,
         PodContainerKind.Sidecar => PodContainerDto.Sidecar,

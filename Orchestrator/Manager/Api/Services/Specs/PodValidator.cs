@@ -33,7 +33,7 @@ internal static class PodValidator
             }
             catch (ApiException error)
             {
-                throw PodMapper.In(member.Name, error);
+                throw PodMapper.ForContainer(member.Name, error);
             }
         }
         RequireSameDrivers(spec.Template);
@@ -51,7 +51,7 @@ internal static class PodValidator
     {
         ContainerValidator.Check(member.Container, before?.Container);
         ResourceValidator.Check(member.Resources);
-        Texts.Labels("Options", member.Options);
+        TextChecks.Labels("Options", member.Options);
         if (member.Options.Keys.FirstOrDefault(label => !PerContainerOptions.Contains(label)) is { } other)
             throw ApiException.Bad(ServiceOptions.Find(other) is null
                 ? $"Options: unknown option {other}: expected one of {PerContainerOptions.List}"

@@ -45,7 +45,7 @@ internal static class ResourceValidator
 
     private static void Generic(GenericResource resource)
     {
-        Texts.Word($"{GenericField}: kind", resource.Kind);
+        TextChecks.Identifier($"{GenericField}: kind", resource.Kind);
         if (resource.Unit.Length > 0)
             throw ApiException.Bad($"{GenericField}: a service must request '{resource.Kind}' by count, not by name: "
                 + "use DiscreteResourceSpec");

@@ -14,7 +14,7 @@ internal static class ServiceSpecMapper
         return new ServiceSpec
         {
             Name = dto.Name ?? "",
-            Labels = Wire.Texts(dto.Labels),
+            Labels = Wire.Strings(dto.Labels),
             Template = template.Networks.IsEmpty
                 ? template with { Networks = TaskTemplateMapper.Networks(dto.Networks) }
                 : template,

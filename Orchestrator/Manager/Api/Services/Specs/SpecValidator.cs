@@ -14,9 +14,9 @@ internal static class SpecValidator
     {
         var stored = before is null ? [] : Expressions(before);
         Name(spec.Name);
-        AtMost("Mode.Replicated.Replicas", spec.Mode.Replicas);
-        AtMost("Mode.ReplicatedJob.TotalCompletions", spec.Mode.TotalCompletions);
-        Texts.Labels("Labels", spec.Labels, before?.Labels);
+        TaskCount("Mode.Replicated.Replicas", spec.Mode.Replicas);
+        TaskCount("Mode.ReplicatedJob.TotalCompletions", spec.Mode.TotalCompletions);
+        TextChecks.Labels("Labels", spec.Labels, before?.Labels);
         Policy("UpdateConfig", spec.Update);
         Policy("RollbackConfig", spec.Rollback);
         if (spec.Rollback?.FailureAction == FailureAction.Rollback)
@@ -38,8 +38,8 @@ internal static class SpecValidator
             throw ApiException.Bad(schedule);
         if (spec.Template.LogDriver is { } driver)
         {
-            Texts.NoZero("TaskTemplate.LogDriver.Name", driver.Name);
-            Texts.Labels("TaskTemplate.LogDriver.Options", driver.Options);
+            TextChecks.NoNul("TaskTemplate.LogDriver.Name", driver.Name);
+            TextChecks.Labels("TaskTemplate.LogDriver.Options", driver.Options);
         }
     }
 
@@ -54,7 +54,7 @@ internal static class SpecValidator
                 + $"{Limits.NameLength} characters, a letter or digit at both ends");
     }
 
-    private static void AtMost(string field, ulong tasks)
+    private static void TaskCount(string field, ulong tasks)
     {
         if (tasks > Limits.Replicas)
             throw ApiException.Bad($"{field}: {tasks} is more than the limit of {Limits.Replicas} tasks");
@@ -78,7 +78,7 @@ internal static class SpecValidator
             return;
         if (placement.Constraints.Length > Limits.Constraints)
             throw ApiException.Bad($"TaskTemplate.Placement.Constraints: more than the limit of {Limits.Constraints}");
-        Texts.NoZero("TaskTemplate.Placement.Constraints", placement.Constraints);
+        TextChecks.NoNul("TaskTemplate.Placement.Constraints", placement.Constraints);
         Constraints(placement.Constraints, stored);
         foreach (var key in placement.Spread)
         {

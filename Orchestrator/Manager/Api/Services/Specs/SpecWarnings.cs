@@ -90,14 +90,14 @@ internal static class SpecWarnings
     private static IEnumerable<string> OfHostAccess(ServiceSpec spec, StateSnapshot state)
     {
         var abilities = SecurityFilters.RequiredAbilities(spec, HostRestrictions.None);
-        var names = abilities == AgentAbilities.None ? "" : NodeAllowances.Format(abilities);
+        var names = abilities == AgentAbilities.None ? "" : HostAccessSetting.Format(abilities);
         if (names.Length == 0)
             yield break;
-        var required = NodeAllowances.Parse(names);
+        var required = HostAccessSetting.Parse(names);
         var allowing = state.Nodes.Values.Where(node => node.Description.Abilities.HasFlag(required)).ToList();
         if (!allowing.Exists(node => PlacementFit.Allows(node, spec)))
             yield return $"the tasks of {spec.Name} will wait, because no {(allowing.Count > 0 ? "eligible " : "")}"
-                + $"node allows {names}: start a node's daemon with {NodeAllowances.Flag} {names}";
+                + $"node allows {names}: start a node's daemon with {HostAccessSetting.Flag} {names}";
     }
 
     private static IEnumerable<string> OfAllowedClients(ServiceSpec spec) =>

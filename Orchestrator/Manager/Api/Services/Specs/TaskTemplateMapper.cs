@@ -47,7 +47,7 @@ internal static class TaskTemplateMapper
     };
 
     public static DriverConfig Driver(DriverDto dto) =>
-        new() { Name = dto.Name ?? "", Options = Wire.Texts(dto.Options) };
+        new() { Name = dto.Name ?? "", Options = Wire.Strings(dto.Options) };
 
     public static DriverDto Driver(DriverConfig driver) =>
         new() { Name = Wire.OrNull(driver.Name), Options = Wire.OrNull(driver.Options) };
@@ -57,8 +57,8 @@ internal static class TaskTemplateMapper
         Wire.List(list, dto => new NetworkAttachment
         {
             Network = dto.Target ?? "",
-            Aliases = Wire.Texts(dto.Aliases),
-            DriverOptions = Wire.Texts(dto.DriverOpts),
+            Aliases = Wire.Strings(dto.Aliases),
+            DriverOptions = Wire.Strings(dto.DriverOpts),
         });
 
     private static RestartPolicy Restart(RestartPolicyDto dto) => new()
@@ -79,7 +79,7 @@ internal static class TaskTemplateMapper
 
     private static Placement Placement(PlacementDto dto) => new()
     {
-        Constraints = Wire.Texts(dto.Constraints),
+        Constraints = Wire.Strings(dto.Constraints),
         Spread = Wire.List(dto.Preferences, preference => preference.Spread?.SpreadDescriptor
             ?? throw ApiException.Bad("TaskTemplate.Placement.Preferences: only Spread is supported")),
         MaxReplicasPerNode = dto.MaxReplicas,

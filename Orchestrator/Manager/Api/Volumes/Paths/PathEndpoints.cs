@@ -43,8 +43,8 @@ internal sealed class PathEndpoints(ApiContext context)
             [
                 .. from row in state.Placements.Values
                    where row.Namespace == manager.Namespace
-                   where row is { Home: null, Nodes.IsEmpty: false } && state.ServiceNamed(row.PlainName) is null
-                   select row.PlainName,
+                   where row is { Home: null, Nodes.IsEmpty: false } && state.ServiceNamed(row.DisplayName) is null
+                   select row.DisplayName,
             ],
         };
         return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
@@ -77,7 +77,7 @@ internal sealed class PathEndpoints(ApiContext context)
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
         var users = UsersOf(request, manager.State, manager.Namespace);
         PathBinder binder = null!;
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var origin = state.Nodes.Values.FirstOrDefault(
                     node => !request.Local && node.IsReady && node.Description.Hostname == request.Hostname)
@@ -97,7 +97,7 @@ internal sealed class PathEndpoints(ApiContext context)
         if (node.Length == 0 && http.Request.Query.ContainsKey("node"))
             throw ApiException.Bad("node is empty: give the name or id of a node");
         List<PlacementRecord> rows = [];
-        await manager.UntilAcceptedAsync(state =>
+        await manager.CommitAsync(state =>
         {
             var now = manager.Time.GetUtcNow();
             var reset = new PathReset(state, manager.Namespace, path, now);
@@ -110,7 +110,7 @@ internal sealed class PathEndpoints(ApiContext context)
     private static List<PathUser> UsersOf(PathBindRequestDto request, StateSnapshot state, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (source, name) in Wire.Texts(request.Paths))
+        foreach (var (source, name) in Wire.Strings(request.Paths))
             names[MountSources.Normalize(source)] = Math.Max(source.Length, name.Length) <= MaxPathLength
                 ? name
                 : throw ApiException.Bad($"Paths: a path is longer than {MaxPathLength} characters");
@@ -149,7 +149,7 @@ internal sealed class PathEndpoints(ApiContext context)
            from path in row.Home?.Paths ?? []
            select new BoundPathDto
            {
-               Service = row.PlainName,
+               Service = row.DisplayName,
                Source = path.Source,
                Name = path.Name,
                Node = row.Home!.Hostname,

@@ -22,7 +22,7 @@ internal static class PathVolumeAdmission
             var old = state.Service(next.Id)?.Spec;
             if (old is not null)
                 Admit(old, next.Spec);
-            if (userAgent != UserAgents.Own && StackObjects.StackOf(next) is { } stack)
+            if (userAgent != UserAgents.Swarmnet && StackObjects.StackOf(next) is { } stack)
                 AdmitOlderClient(state.In(next.Namespace), stack, old, next.Spec);
         }
     }

@@ -30,9 +30,9 @@ internal static partial class LegoOutput
 
     /// <param name="manager">the name of the host that ran lego</param>
     public static AcmeException FailureOf(
-        ProgramOutcome answer, DnsCredentials credentials, string manager, DateTimeOffset now)
+        ProgramOutcome outcome, DnsCredentials credentials, string manager, DateTimeOffset now)
     {
-        var (code, output, errors) = answer;
+        var (code, output, errors) = outcome;
         if (code == HostProgram.NotFound)
             return new($"lego is not installed on the leader, {manager}: install a current release on every "
                 + "manager, from https://go-acme.github.io/lego") { IsTransient = true };

@@ -29,7 +29,7 @@ internal sealed class ReservedHeaders
             _names.Add("X-Forwarded-User");
         foreach (var auth in scopes.Select(scope => scope.Policy.ForwardAuth).OfType<ForwardAuth>())
         {
-            _names.UnionWith(auth.Headers.Select(Plain).Concat(PathOverrides));
+            _names.UnionWith(auth.Headers.Select(Normalize).Concat(PathOverrides));
             _prefixes = IdentityPrefixes;
         }
 
@@ -38,12 +38,12 @@ internal sealed class ReservedHeaders
     }
 
     /// <summary>CGI-style servers treat underscores as hyphens, and PHP also dots.</summary>
-    public static string Plain(string name) => name.Replace('_', '-').Replace('.', '-');
+    public static string Normalize(string name) => name.Replace('_', '-').Replace('.', '-');
 
     public void RemoveFrom(IHeaderDictionary headers)
     {
         if (_names.Count > 0)
-            foreach (var name in headers.Keys.Where(name => IsReserved(Plain(name))).ToList())
+            foreach (var name in headers.Keys.Where(name => IsReserved(Normalize(name))).ToList())
                 headers.Remove(name);
     }
 

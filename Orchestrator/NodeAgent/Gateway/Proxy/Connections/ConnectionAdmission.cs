@@ -54,12 +54,12 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
     /// <summary>The host rewrites an external client's destination to the router's address, but not a task's.</summary>
     private static TaskOrigin? OriginOf(ConnectionContext connection, TaskClients clients)
     {
-        if (!clients.IsUplink(ClientAddress.Plain(((IPEndPoint)connection.LocalEndPoint!).Address)))
+        if (!clients.IsUplink(ClientAddress.Unmap(((IPEndPoint)connection.LocalEndPoint!).Address)))
             return null; // the proxy runs outside of a router
         var dialled = DestinationOf(connection).Address;
         return clients.IsUplink(dialled)
             ? null
-            : new TaskOrigin(ClientAddress.Plain(((IPEndPoint)connection.RemoteEndPoint!).Address), dialled);
+            : new TaskOrigin(ClientAddress.Unmap(((IPEndPoint)connection.RemoteEndPoint!).Address), dialled);
     }
 
     /// <param name="key">null if the peer is a proxy for many clients</param>

@@ -60,7 +60,7 @@ internal static class ProxySockets
     /// <returns>the address before destination NAT, or <paramref name="local"/> if there was none</returns>
     public static IPEndPoint OriginalDestination(Socket socket, IPEndPoint local)
     {
-        var address = ClientAddress.Plain(local.Address);
+        var address = ClientAddress.Unmap(local.Address);
         var isIpv6 = address.AddressFamily == AddressFamily.InterNetworkV6;
         Span<byte> name = stackalloc byte[isIpv6 ? 28 : 16]; // sockaddr_in6 or sockaddr_in
         try

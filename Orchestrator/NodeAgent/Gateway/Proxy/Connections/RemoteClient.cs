@@ -8,7 +8,7 @@ internal sealed class RemoteClient
 {
     public RemoteClient(IPAddress address)
     {
-        Address = ClientAddress.Plain(address);
+        Address = ClientAddress.Unmap(address);
         Text = Address.ToString();
     }
 

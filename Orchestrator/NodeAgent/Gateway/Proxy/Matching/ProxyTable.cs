@@ -13,7 +13,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 internal sealed class ProxyTable
 {
     /// <summary>The next table reuses these, with their caches of verified passwords.</summary>
-    private readonly Dictionary<(ServiceId Service, string File), BasicLogins> _logins = [];
+    private readonly Dictionary<(ServiceId Service, string File), BasicAuthHandler> _basicAuth = [];
 
     private ProxyTable(ProxyConfig config, Dictionary<ServiceId, Upstream> upstreams, ProxyTable? before)
     {
@@ -118,16 +118,16 @@ internal sealed class ProxyTable
 
         RouteRules RulesOf(GatewayPolicy policy) => new(policy, http.Pages)
         {
-            Logins = policy.BasicAuth is { } file ? LoginsOf(file) : null,
-            ForwardLogins = policy.ForwardAuth is { } auth ? new ForwardLogins(auth, Upstreams) : null,
+            BasicAuth = policy.BasicAuth is { } file ? BasicAuthOf(file) : null,
+            ForwardAuth = policy.ForwardAuth is { } auth ? new ForwardAuthHandler(auth, Upstreams) : null,
             Reserved = reserved,
         };
 
-        BasicLogins LoginsOf(string file)
+        BasicAuthHandler BasicAuthOf(string file)
         {
             var key = (service.Id, file);
-            return _logins[key] =
-                _logins.GetValueOrDefault(key) ?? before?._logins.GetValueOrDefault(key) ?? new BasicLogins(file);
+            return _basicAuth[key] =
+                _basicAuth.GetValueOrDefault(key) ?? before?._basicAuth.GetValueOrDefault(key) ?? new BasicAuthHandler(file);
         }
     }
 }

@@ -12,18 +12,18 @@ internal sealed class RouteRules(GatewayPolicy policy, ImmutableArray<GatewayPag
 
     public ErrorPages? Pages { get; } = pages.IsEmpty ? null : new(policy, pages);
 
-    public BasicLogins? Logins { get; init; }
+    public BasicAuthHandler? BasicAuth { get; init; }
 
-    public ForwardLogins? ForwardLogins { get; init; }
+    public ForwardAuthHandler? ForwardAuth { get; init; }
 
     public ReservedHeaders? Reserved { get; init; }
 
-    public bool RequiresLogin => Logins is not null || ForwardLogins is not null;
+    public bool RequiresAuth => BasicAuth is not null || ForwardAuth is not null;
 
     /// <summary>Whether these rules perform every check that the other rules perform.</summary>
     public bool Includes(RouteRules other) =>
-        (other.Logins is null || other.Logins == Logins)
-        && (other.ForwardLogins is null || other.Policy.ForwardAuth!.Url == policy.ForwardAuth?.Url)
+        (other.BasicAuth is null || other.BasicAuth == BasicAuth)
+        && (other.ForwardAuth is null || other.Policy.ForwardAuth!.Url == policy.ForwardAuth?.Url)
         && (other.AllowedClients is null || other.Policy.AllowedClients.SequenceEqual(policy.AllowedClients))
         && (other.Policy.MaintenancePage.Length == 0 || policy.MaintenancePage.Length > 0);
 }

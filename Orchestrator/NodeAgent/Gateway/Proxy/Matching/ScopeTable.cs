@@ -12,23 +12,23 @@ internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> sc
     private readonly Scope[] _longestFirst =
     [
         .. scopes.OrderByDescending(scope => scope.Path.Length)
-            .Select(scope => new Scope(scope.Path, PathReadings.SegmentsOf(scope.Path), scope.Rules)),
+            .Select(scope => new Scope(scope.Path, PathVariants.SegmentsOf(scope.Path), scope.Rules)),
     ];
 
     /// <returns>null if the path has a dot segment, or if no single scope performs all the necessary checks</returns>
     public RouteRules? Find(string target)
     {
         // An authentication service may have rules for paths too.
-        if (_longestFirst is [{ Rules: { ForwardLogins: null } only }])
+        if (_longestFirst is [{ Rules: { ForwardAuth: null } only }])
             return only;
         var path = RequestPath.PathOf(target);
-        if (PathReadings.Of(path) is not { } readings)
+        if (PathVariants.Of(path) is not { } variants)
             return null;
 
         // The first one is preferred, because the route was matched in the same way.
         List<RouteRules> possible = [Longest(RequestPath.Normalize(target)), Longest(path)];
         foreach (var scope in _longestFirst)
-            if (!ScopedOptions.IsUnder(path, scope.Path) && readings.MayStartWith(scope.Segments))
+            if (!ScopedOptions.IsUnder(path, scope.Path) && variants.MayStartWith(scope.Segments))
                 possible.Add(scope.Rules);
         return possible.Find(rules => possible.TrueForAll(rules.Includes));
     }

@@ -30,10 +30,10 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
             Service: exchange.Upstream!.Service,
             Caller: exchange.Caller is { } caller ? ForwardingHeaders.NameOf(caller) : exchange.CallerId,
             Client: exchange.Client.Text,
-            Method: Cut(request.Method),
+            Method: Truncate(request.Method),
             IsHttps: exchange.IsHttps,
-            Host: Cut(request.Headers.Host.ToString()),
-            Target: Cut(exchange.Target),
+            Host: Truncate(request.Headers.Host.ToString()),
+            Target: Truncate(exchange.Target),
             Protocol: request.Protocol,
             Status: exchange.Status,
             Duration: exchange.Duration,
@@ -41,7 +41,7 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
             Attempts: exchange.Attempts,
             Error: exchange.Error));
 
-        static string Cut(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] : text;
+        static string Truncate(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] : text;
     }
 
     /// <summary>Ends <see cref="RunAsync"/> once the remaining lines are written.</summary>

@@ -23,7 +23,7 @@ internal sealed class RouteFailures(TimeProvider time)
 
     public void Record(HttpRoute route, int status, TimeSpan duration)
     {
-        var hasLeft = status == LocalReply.ClientLeft.Status;
+        var hasLeft = status == LocalReply.ClientClosed.Status;
         // These two statuses reject one request, such as a scanner's.
         if (status is StatusCodes.Status501NotImplemented or StatusCodes.Status505HttpVersionNotsupported
             || (hasLeft && duration < ClientTimeout))

@@ -83,7 +83,7 @@ internal sealed class BackendPool
     /// </summary>
     public void RecordFailure(Backend backend, HttpPolicy policy, bool isUnreachable, long now)
     {
-        if (!backend.Breaker.Fail(policy))
+        if (!backend.Breaker.RecordFailure(policy))
             return;
         if (isUnreachable || backend.Breaker.IsEjected || _all.Count(peer => peer.Breaker.IsEjected) < _all.Length / 2)
             backend.Breaker.Eject(

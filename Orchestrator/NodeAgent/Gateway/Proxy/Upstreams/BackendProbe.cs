@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>A site, which is a service with a domain, is down if none of its tasks accepts a connection.</summary>
-/// <param name="IsRemoteOneGone">at least one site whose tasks were all on other nodes is down</param>
-internal readonly record struct SiteReachability(bool AreAllGone, bool IsRemoteOneGone);
+/// <param name="IsRemoteSiteDown">at least one site whose tasks were all on other nodes is down</param>
+internal readonly record struct SiteReachability(bool AreAllDown, bool IsRemoteSiteDown);
 
 /// <summary>Connects to the tasks of a configuration that may be outdated.</summary>
 internal sealed class BackendProbe(TimeProvider time)
@@ -43,10 +43,10 @@ internal sealed class BackendProbe(TimeProvider time)
         var sites = table.Upstreams.Values.Select(upstream => upstream.Service)
             .Where(service => !service.Http.Routes.IsEmpty && !service.Tasks.IsEmpty).ToArray();
         var results = await Task.WhenAll(sites.Select(site => IsReachableAsync(site, table.Source)));
-        var gone = sites.Where((_, index) => !results[index]).ToArray();
+        var down = sites.Where((_, index) => !results[index]).ToArray();
         return new SiteReachability(
-            AreAllGone: gone.Length > 0 && gone.Length == sites.Length,
-            IsRemoteOneGone: gone.Any(site => site.Tasks.All(task => task.IsRemote)));
+            AreAllDown: down.Length > 0 && down.Length == sites.Length,
+            IsRemoteSiteDown: down.Any(site => site.Tasks.All(task => task.IsRemote)));
     }
 
     private async Task<bool> IsReachableAsync(ProxyService site, IPAddress? source)

@@ -21,21 +21,21 @@ internal sealed class CircuitBreaker(long frequency)
     public bool Admits(long now) => Volatile.Read(ref _trialAt) <= now;
 
     /// <summary>Postpones the next trial, so that a hanging task receives only one request in each period.</summary>
-    public void Choose(long now)
+    public void OnChosen(long now)
     {
         var due = Volatile.Read(ref _trialAt);
         if (due != 0 && due <= now)
             Interlocked.CompareExchange(ref _trialAt, now + _period, due);
     }
 
-    public void Succeed()
+    public void RecordSuccess()
     {
         if (_failures != 0)
             (_failures, _period, _trialAt) = (0, 0, 0);
     }
 
     /// <returns>whether the failures warrant an ejection</returns>
-    public bool Fail(HttpPolicy policy) =>
+    public bool RecordFailure(HttpPolicy policy) =>
         Interlocked.Increment(ref _failures) >= policy.EjectAfter && policy.EjectAfter > 0;
 
     /// <param name="isUnreachable">the task is probably starting, so its ejection time doubles from 1 s</param>

@@ -112,7 +112,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             ? exchange.BeganAt
             : exchange.Time.GetTimestamp();
         (_message, _isTrial) = (null, backend.Breaker.IsEjected);
-        backend.Breaker.Choose(_startedAt);
+        backend.Breaker.OnChosen(_startedAt);
         _outage = exchange.Upstream!.Outage;
     }
 
@@ -198,7 +198,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
         // The circuit breaker closes now, because its trial request may be a stream that lasts for hours.
         if (!HasServerError && exchange.Backend!.Breaker.IsEjected)
-            exchange.Backend.Breaker.Succeed();
+            exchange.Backend.Breaker.RecordSuccess();
         if (isStream)
             await response.Body.FlushAsync(cancellationToken); // the headers would wait for the first byte
         return mayHaveBody;

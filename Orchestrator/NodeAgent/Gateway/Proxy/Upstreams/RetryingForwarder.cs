@@ -29,7 +29,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     {
         var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
         var hold = upstream.Service.Http.Hold;
-        if (hold is not null && upstream.EndsQuiet(exchange.BeganAt))
+        if (hold is not null && upstream.EndsIdlePeriod(exchange.BeganAt))
             held.Announce(upstream.Service.Id);
         if (!upstream.TryEnter())
             return LocalReply.Overloaded;
@@ -147,7 +147,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         return error switch
         {
             ForwarderError.RequestCanceled or ForwarderError.RequestBodyCanceled or ForwarderError.ResponseBodyCanceled
-                or ForwarderError.ResponseBodyClient => LocalReply.ClientLeft,
+                or ForwarderError.ResponseBodyClient => LocalReply.ClientClosed,
             ForwarderError.RequestBodyClient => LocalReply.InvalidBody,
             ForwarderError.RequestCreation => LocalReply.InvalidTarget,
             ForwarderError.Request when TlsMismatch(exchange) is { } mismatch => mismatch,
@@ -176,7 +176,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     {
         var (upstream, attempt) = (exchange.Upstream!, exchange.Attempt);
         var hasFailed = attempt.HasServerError || reply?.Status >= StatusCodes.Status500InternalServerError;
-        var isAbandoned = reply == LocalReply.ClientLeft && attempt.AwaitsResponse
+        var isAbandoned = reply == LocalReply.ClientClosed && attempt.AwaitsResponse
             && attempt.Duration >= AbandonedAfter;
         if (hasFailed || isAbandoned)
             attempt.Count(hasFailed: true);
@@ -184,7 +184,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             upstream.Pool.RecordFailure(
                 backend, upstream.Service.Http.Policy, reply == LocalReply.ConnectFailed, exchange.Time.GetTimestamp());
         else if (exchange.Status != 0 && !backend.Breaker.IsEjected)
-            backend.Breaker.Succeed();
+            backend.Breaker.RecordSuccess();
     }
 
     /// <summary>

@@ -10,7 +10,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
 {
     private volatile ProxyService _service = service;
     private volatile BackendPool _pool = BackendPool.Empty;
-    private volatile ClientRates? _rates;
+    private volatile ClientRateLimiter? _rates;
     private volatile bool _isClosed;
     private volatile CancellationTokenSource _outage = new();
     private TaskCompletionSource? _changed;
@@ -54,7 +54,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     {
         var policy = next.Http.Policy;
         if (_rates?.Rate != (policy.RateLimit, policy.RatePeriod))
-            _rates = policy.RateLimit > 0 ? new ClientRates(policy.RateLimit, policy.RatePeriod, time) : null;
+            _rates = policy.RateLimit > 0 ? new ClientRateLimiter(policy.RateLimit, policy.RatePeriod, time) : null;
         if (!next.Tasks.IsEmpty && _outage.IsCancellationRequested)
             _outage = new CancellationTokenSource();
         var before = _pool;
@@ -88,7 +88,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
 
     /// <summary>Records a request.</summary>
     /// <returns>whether it is the first one after <see cref="HoldPolicy.QuietTime"/> without requests</returns>
-    public bool EndsQuiet(long now) => Interlocked.Exchange(
+    public bool EndsIdlePeriod(long now) => Interlocked.Exchange(
         ref _quietAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
 
     /// <returns>null if the request is within the limit</returns>

@@ -1,0 +1,138 @@
+using Orchestrator.Client.Convergence;
+using Orchestrator.Client.Transport;
+
+namespace Orchestrator.Client.Commands.Backups;
+
+/// <summary>Follows backups and restores until they end. They continue if the command is interrupted.</summary>
+internal static class BackupProgress
+{
+    private const int BarWidth = 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
+
+    public static async Task<int> FollowAsync(
+        Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
+    {
+        foreach (var warning in started.Warnings)
+            run.Error.WriteLine($"Warning: {warning}.");
+        if (!run.IsOn("--detach"))
+            return await WaitAsync(run, volume, started, ct);
+        run.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
+        return ExitCode.Ok;
+    }
+
+    public static async Task<int> WaitAsync(
+        Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
+    {
+        var pending = started.Runs.Select(backup => backup.Id).ToHashSet();
+        var exitCode = ExitCode.Ok;
+        var shown = "";
+        var redraws = run.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
+        var erase = redraws ? "\r\e[K" : "";
+        var runs = started.Runs.ToList();
+        var poller = new Poller(run.Context.Clock, PollInterval, line => run.Error.WriteLine(erase + line))
+        {
+            OutageWarnings = () => runs.SelectMany(OutageWarnings.Of),
+        };
+        await poller.UntilAsync(async () =>
+        {
+            runs = [.. (await run.Api.ListBackupRunsAsync(volume, ct)).Where(backup => pending.Contains(backup.Id))];
+            run.Error.Write(erase);
+            if (runs.Count < pending.Count)
+                throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
+            foreach (var ended in runs.Where(HasEnded))
+                if (pending.Remove(ended.Id) && !Report(run, ended))
+                    exitCode = ExitCode.Failed;
+            // Shows the progress of one run, and prefers a run that is not waiting.
+            var current = runs.Where(backup => pending.Contains(backup.Id)).MinBy(backup => backup.Waiting is not null);
+            if (current is null)
+                return true;
+            var line = $"{NameOf(current)}: {StepOf(current)}";
+            if (redraws)
+                run.Error.Write(Truncate(line + BarOf(current), run.Context.TerminalSize().Width));
+            else if (line != shown)
+                run.Error.WriteLine(shown = line);
+            return false;
+        }, ct);
+        return exitCode;
+    }
+
+    /// <summary>Cancels the runs. Waits for restores, whose warnings report any partial data.</summary>
+    public static async Task CancelAsync(Invocation run, string volume, CancellationToken ct)
+    {
+        var pending = (await run.Api.ListBackupRunsAsync(volume, ct))
+            .Where(entry => entry.Operation == "restore" && !HasEnded(entry)).Select(entry => entry.Id).ToHashSet();
+        await run.Api.CancelBackupRunsAsync(volume, ct);
+        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine) { Limit = CancelTimeout };
+        if (pending.Count > 0 && !await poller.UntilAsync(ReportEndedAsync, ct))
+            run.Error.WriteLine("Warning: the end of the restore is not confirmed. A dump may be partly restored.");
+
+        async Task<bool> ReportEndedAsync()
+        {
+            foreach (var ended in (await run.Api.ListBackupRunsAsync(volume, ct)).Where(HasEnded))
+                if (pending.Remove(ended.Id) && ended.Warning is { } warning)
+                    run.Error.WriteLine($"Warning: {warning}.");
+            return pending.Count == 0;
+        }
+    }
+
+    private static bool HasEnded(BackupRunDto run) => run.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
+
+    /// <returns>whether the run succeeded</returns>
+    private static bool Report(Invocation run, BackupRunDto ended)
+    {
+        if (ended.Warning is { } warning)
+            run.Error.WriteLine($"Warning: {warning}.");
+        if (ended.Note is { } note)
+            run.Error.WriteLine($"{NameOf(ended)}: {note}");
+        if (ended.Phase == BackupRunDto.Failed)
+        {
+            new CliException(ExitCode.Failed, $"the {ended.Operation} of {NameOf(ended)} failed: {ended.Error}")
+                .WriteTo(run.Error);
+            return false;
+        }
+        var downtime = ended.Downtime > 0
+            ? FormattableString.Invariant($"; tasks were stopped for {ended.Downtime / 1e9:0.0} s")
+            : "";
+        run.Error.WriteLine($"{NameOf(ended)}: {(ended.Operation == "restore" ? "restored" : "saved")} "
+            + $"{Amounts.OfBytes(ended.BytesDone)}{(ended.Node is { } node ? $" on node {node}" : "")}{downtime}");
+        if (ended.Member is { } member)
+            run.Error.WriteLine($"{NameOf(ended)}: the command ran in the task of {member}");
+        if (ended.Together is { Count: > 0 } others)
+            run.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
+        foreach (var removed in ended.Removed ?? [])
+            run.Error.WriteLine(FormattableString.Invariant(
+                $"{NameOf(ended)}: the retention deleted snapshot {removed.Id} of {removed.Time.UtcDateTime:u}"));
+        run.Out.WriteLine(BackupReport.ShortId(ended.Snapshot));
+        return true;
+    }
+
+    private static string NameOf(BackupRunDto run) => run.Volume.Length > 0 ? run.Volume : "the cluster state";
+
+    private static string StepOf(BackupRunDto run) => run.Phase switch
+    {
+        _ when run.Waiting is { } reason => $"waiting: {reason}",
+        "preparing" => "opening the repository",
+        "precopying" => "uploading while the tasks run",
+        "stopping" => "stopping the tasks",
+        "saving" => "saving the snapshot",
+        "pruning" => "removing old snapshots",
+        "restoring" => "filling a new copy",
+        "starting" => "starting the task on the new copy, without traffic",
+        "importing" => "running the restore command",
+        var other => other,
+    };
+
+    private static string BarOf(BackupRunDto run)
+    {
+        if (run.BytesDone == 0 || run.Phase is "stopping" or "pruning")
+            return "";
+        if (run.BytesTotal == 0)
+            return $" {Amounts.OfBytes(run.BytesDone)}";
+        var filled = new string('=', (int)(BarWidth * Math.Min(1.0, (double)run.BytesDone / run.BytesTotal)));
+        return $" [{filled,-BarWidth}] {Amounts.OfBytes(run.BytesDone)} of {Amounts.OfBytes(run.BytesTotal)}";
+    }
+
+    private static string Truncate(string line, int width) => line[..Math.Clamp(width - 1, 0, line.Length)];
+}

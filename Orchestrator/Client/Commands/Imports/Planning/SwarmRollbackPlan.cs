@@ -1,0 +1,252 @@
+using Orchestrator.Client.Commands.Stacks;
+
+namespace Orchestrator.Client.Commands.Imports.Planning;
+
+/// <summary>The rollback of one service to Swarm.</summary>
+/// <param name="Record">updated with the nodes that have the data now</param>
+/// <param name="IsPerSlot">each slot has its own data, on more than one node</param>
+internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool IsPerSlot)
+{
+    public IReadOnlyList<string> Nodes => [.. Record.SlotNodes.Where(node => node.Length > 0).Distinct()];
+
+    /// <summary>Keeps Swarm from starting two replicas on one node's copy while another node cannot take one.</summary>
+    public int? PerNode => !IsPerSlot && Nodes.Count > 1 && Nodes.Count == Record.SlotNodes.Length ? 1 : null;
+
+    /// <summary>Pins the tasks to the nodes with their data. Swarm's constraints have no "in" operator.</summary>
+    public IEnumerable<string> Constraints(IEnumerable<NodeDto> nodes) => Nodes switch
+    {
+        [] => [],
+        [var only] => [$"node.id=={only}"],
+        var many => nodes.Select(node => node.Id).Except(many).Select(id => $"node.id!={id}"),
+    };
+
+    /// <summary>Swarm may put a slot on any of the nodes once they are active, as when its task fails.</summary>
+    /// <returns>null unless a slot with its own data is on another node</returns>
+    public string? MisplacedSlot(OldSwarm old) => (
+        from task in old.TasksOf(Old)
+        where IsPerSlot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" }
+        let nodeId = Record.SlotNodes.ElementAtOrDefault(task.Slot - 1)
+        where nodeId is { Length: > 0 } && nodeId != task.NodeId
+        select $"Swarm put slot {task.Slot} on {old.NodeName(task.NodeId!)}, but its data is on {old.NodeName(nodeId)}")
+        .FirstOrDefault();
+
+    /// <summary>Checks that the new tasks are running, so that removing the constraints moves nothing.</summary>
+    /// <returns>null if they are; otherwise the reason to wait</returns>
+    public string? WaitReason(OldSwarm old)
+    {
+        var desired = old.TasksOf(Old).Where(task => task.DesiredState is "ready" or "running").ToList();
+        var needed = RequiredTasks(old);
+        var running = desired.Count(task => task.Status.State == "running");
+        var isStillStopped = desired.Exists(CutoverRecord.IsHeld);
+        // A one-time service has no desired task once it has run.
+        var isOneTime = Old.Spec.TaskTemplate?.RestartPolicy?.Condition is "none" or "on-failure";
+        var completed = isOneTime ? old.Newest(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
+        if (!isStillStopped && running + completed >= needed)
+            return null;
+        var error = old.TasksOf(Old).Where(task => !CutoverRecord.IsHeld(task) && task.Status.Err is { Length: > 0 })
+            .MaxBy(task => task.UpdatedAt)?.Status.Err;
+        return $"{Old.Name} has {running} of {needed} running tasks{(error is null ? "" : $": {error}")}";
+    }
+
+    private int RequiredTasks(OldSwarm old)
+    {
+        if (Old.Replicas is not { } replicas)
+            return Math.Min(Record.Running, old.Nodes.Count(SwarmRollbackPlan.IsAvailable));
+        return Nodes.Count > 0 ? replicas : Math.Min(replicas, Record.Running);
+    }
+}
+
+/// <summary>
+/// Plans a rollback to Swarm, from any phase of a cutover or of an earlier rollback. It finds the swarmnet services to
+/// remove, and the node that has each slot's data now. A unit is a stack, or a service outside a stack.
+/// </summary>
+internal sealed class SwarmRollbackPlan
+{
+    private readonly ImportState _state;
+
+    public SwarmRollbackPlan(ImportState state, IReadOnlyList<string> units)
+    {
+        _state = state;
+        var cutOver = state.ServicesOf(units).Where(service => service.Record is not null).ToList();
+        Units = [.. cutOver.Select(service => service.Unit).Distinct()];
+        Removed =
+        [
+            .. state.New.Services.Where(service => cutOver.Exists(old => state.New.Service(old.Name) == service)
+                || (StackNames.Of(service) is { } stack && Units.Contains(stack))),
+        ];
+        Findings.AddRange(state.OtherClusters(cutOver));
+        foreach (var service in cutOver)
+            Add(service);
+        foreach (var added in Removed.Where(item => cutOver.TrueForAll(old => state.New.Service(old.Name) != item)))
+            Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
+                "it was added in swarmnet, and is removed with its stack"));
+        Findings.AddRange(
+            from service in state.ServicesOf(units).Except(cutOver)
+            where !state.Old.IsJob(service)
+                && state.New.Service(service.Name) is { } imported && !Removed.Contains(imported)
+            select ImportFinding.InBothSystems(service));
+        Findings.AddRange(NewLeftovers(state.New).Where(leftover => leftover.IsStuck)
+            .Select(leftover => ImportFinding.Blocker(string.Join(", ", Units), leftover.Text)));
+        AddLinkFindings();
+        Findings = [.. Findings.Distinct()];
+    }
+
+    /// <summary>Those of the requested stacks that are at least partly cut over.</summary>
+    public IReadOnlyList<string> Units { get; }
+
+    public List<RollbackStep> Services { get; } = [];
+
+    /// <summary>The swarmnet services that the rollback removes.</summary>
+    public IReadOnlyList<ServiceDto> Removed { get; }
+
+    public List<ImportFinding> Findings { get; } = [];
+
+    public static bool IsAvailable(NodeDto node) => node.Status.State == "ready"
+        && (node.Spec.Availability == "active" || node.Spec.Labels?.ContainsKey(ObjectPlan.PausedLabel) == true);
+
+    /// <summary>Finds a swarmnet service that is missing from the plan, and so would run next to Swarm's.</summary>
+    public ServiceDto? Unplanned(IEnumerable<ServiceDto> services) => services.FirstOrDefault(service =>
+        Services.Exists(step => step.Old.Name == service.Spec.Name) && Removed.All(item => item.Id != service.Id));
+
+    /// <summary>The swarmnet tasks that may still be running, according to a newer read of the cluster.</summary>
+    public IEnumerable<Leftover> NewLeftovers(NewCluster cluster)
+    {
+        var ids = Services.SelectMany(step => step.Record.Removed).ToHashSet();
+        var names = Services.Select(step => step.Old.Name).ToHashSet();
+        var hosts = Services.Where(step => step.Record.IsHandedOver).SelectMany(step => step.Nodes);
+        return new Leftovers(cluster.Nodes, cluster.Engines, HostOf, _state.AssumedDown.Contains).Of(
+            cluster.Tasks.Where(task => ids.Contains(task.ServiceId ?? "")),
+            item => item.IsSwarmnet && (ids.Contains(item.ServiceId) || names.Contains(item.ServiceName)),
+            hosts.Select(_state.HostOf).OfType<string>()).Distinct();
+    }
+
+    /// <summary>
+    /// Swarm would start a task next to one that an interrupted cutover is still stopping. A lost node is no reason
+    /// to wait here, since swarmnet never ran the service.
+    /// </summary>
+    public IEnumerable<Leftover> OldLeftovers(OldSwarm old, HostContainers engines)
+    {
+        var stopping = Services.Where(step => step.Old.Record!.Phase == CutoverPhase.Stopping).ToList();
+        return new Leftovers(old.Nodes, engines, _state.HostOf, _ => true).Of(
+            stopping.SelectMany(step => old.TasksOf(step.Old)),
+            container => stopping.Exists(step => step.Old.Id == container.ServiceId), []);
+    }
+
+    private string? HostOf(string? newId) =>
+        _state.New.Nodes.FirstOrDefault(node => node.Id == newId)?.Description.Hostname;
+
+    private void AddLinkFindings()
+    {
+        foreach (var link in UnitLinks.Of(_state))
+            if (link.OtherEnd(Units) is { } other && _state.ServicesOf([other]).Any(item => item.IsHandedOver))
+            {
+                var text = $"it would stay in swarmnet, but {link.Text}: roll them back together";
+                Findings.Add(link.Risk is { } risk
+                    ? ImportFinding.Warning(risk, other, text)
+                    : ImportFinding.Blocker(other, text));
+            }
+    }
+
+    private void Add(OldService service)
+    {
+        var (record, imported) = (service.Record!, _state.New.Service(service.Name));
+        record = record with { Removed = [.. record.Removed.Union(Removed.Select(item => item.Id))] };
+        if (record.IsHandedOver || imported is not null)
+        {
+            var slotNodes = service.Slots.Select(slot => DataNodeOf(service, slot, imported)).ToImmutableArray();
+            record = record with
+            {
+                Phase = record.Phase == CutoverPhase.Returning ? record.Phase : CutoverPhase.Switching,
+                SlotNodes = service.IsGlobal || slotNodes.All(node => node.Length == 0) ? [] : slotNodes,
+            };
+        }
+        if (imported is not null && ImageAndMounts(imported.Spec) != ImageAndMounts(service.Spec))
+            Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {service.Name}", "its image or mounts "
+                + "were changed in swarmnet, and Swarm starts the earlier ones, which may not suit the present data"));
+        var step = new RollbackStep(service, record, IsPerSlot: false);
+        Services.Add(step with
+        {
+            IsPerSlot = step.Nodes.Count > 1
+                && TaskStorage.Of(service, _state.New).Any(storage => storage is { IsOnHost: true, IsPerSlot: true }),
+        });
+
+        static string ImageAndMounts(ServiceSpecDto spec) => spec.TaskTemplate?.ContainerSpec?.Image?.Split('@')[0]
+            + ImportState.Join(spec.Mounts().Select(mount => $" {mount.Source}:{mount.Target}"));
+    }
+
+    /// <summary>A volume may have been moved, reset or restored since the cutover.</summary>
+    /// <returns>the id of the Swarm node that has the slot's data; empty if it has none</returns>
+    private string DataNodeOf(OldService service, int slot, ServiceDto? imported)
+    {
+        var subject = $"service {service.Name}";
+        var storages = TaskStorage.Of(service, slot, _state.New).Where(storage => storage.IsOnHost).ToList();
+        var volumes = storages.Where(item => item.Kind == StorageKind.Local).Select(item => item.Name).ToList();
+        var hosts = volumes.SelectMany(name => HostsOf(name, service, slot)).Distinct().ToList();
+        if (storages.Count == 0 || service.IsGlobal)
+            return "";
+        if (hosts.Count == 0 && LastHostOf(imported, slot) is { } last)
+            hosts.Add(last);
+        var id = service.Record!.SlotNodes.ElementAtOrDefault(slot - 1) ?? "";
+        if (hosts.Count > 1)
+            return Block(subject, $"its volumes are on different nodes: {ImportState.Join(hosts)}");
+        if (hosts is [var host])
+            id = _state.OldNode(host)?.Id ?? Block(subject, $"its data is now on {host}, which is not in the old "
+                + "swarm: move it back with swarmnet volume move");
+        return id.Length == 0 ? "" : CheckDataNode(service, id, volumes);
+    }
+
+    /// <summary>The host of the slot's newest swarmnet task that had a container.</summary>
+    private string? LastHostOf(ServiceDto? imported, int slot) => HostOf(_state.New.Tasks
+        .Where(task => imported is not null && task.ServiceId == imported.Id && task.Slot == slot)
+        .Where(task => task.Status.ContainerStatus?.ContainerId.Length > 0)
+        .MaxBy(task => task.CreatedAt)?.NodeId);
+
+    /// <returns>the node's id; empty if Swarm cannot run the service there</returns>
+    private string CheckDataNode(OldService service, string id, List<string> volumes)
+    {
+        var subject = $"service {service.Name}";
+        var name = _state.Old.NodeName(id);
+        if (_state.Old.Node(id) is not { } node || !IsAvailable(node))
+            return Block(subject, $"its data is on {name}, which is not ready and active in the old swarm");
+        if (service.Spec.TaskTemplate?.Placement?.Constraints
+            ?.FirstOrDefault(text => SwarmConstraint.Parse(text)?.Allows(node) == false) is { } constraint)
+            return Block(subject, $"its data is now on {name}, which Swarm's constraint {constraint} excludes: move "
+                + "it back with swarmnet volume move");
+        foreach (var volume in volumes.Where(_ => _state.IsReachable(id)))
+            if (!_state.New.HostsWith(volume).Contains(_state.HostOf(id)))
+                Block($"volume {volume}", $"it no longer exists on {name}");
+            else if (_state.New.HostsWith(volume).Skip(1).Any())
+                Findings.Add(new($"volume {volume}", $"Swarm starts on the copy on {name}, but may later move the "
+                    + "task to another copy unless a constraint prevents that"));
+        return id;
+    }
+
+    private IEnumerable<string> HostsOf(string volume, OldService service, int slot)
+    {
+        var subject = $"volume {volume}";
+        var copies = _state.New.CopiesOf(volume);
+        foreach (var copy in copies.Where(copy => copy.Operation is not null))
+            Block(subject, $"it is {copy.Operation}: wait until that has finished");
+        var active = copies.Where(NewCluster.IsActive).ToList();
+        var ofSlot = active.FindAll(copy => service.IsGlobal || copy.Slots.Contains($"{service.Name}.{slot}"));
+        var current = ofSlot.Count > 0 ? ofSlot : active.FindAll(copy => !copy.PerNode);
+        // Includes the users that have no task now: scheduled jobs, and services without replicas.
+        var idle = _state.New.Services
+            .Where(item => item.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
+            .Select(item => item.Spec.Name!).ToList();
+        foreach (var copy in current)
+            if (copy.EngineName != volume)
+                Block(subject, $"its current data on {copy.Node} is in the Docker volume {copy.EngineName}, but Swarm "
+                    + $"would mount {volume}: move it to a node that has no old copy");
+            else if (copy.UsedBy.Concat(idle)
+                .FirstOrDefault(user => Removed.All(item => item.Spec.Name != user.Split('.')[0])) is { } other)
+                Block(subject, $"{other} uses it in swarmnet too: remove that service, or roll it back as well");
+        return current.Select(copy => copy.Node);
+    }
+
+    private string Block(string subject, string text)
+    {
+        Findings.Add(ImportFinding.Blocker(subject, text));
+        return "";
+    }
+}

@@ -1,0 +1,114 @@
+using Orchestrator.Client.Commands.Images;
+using Orchestrator.Client.Credentials;
+using Orchestrator.Client.Specs;
+using Orchestrator.Core.Images;
+
+namespace Orchestrator.Client.Commands.Services;
+
+/// <summary>Pins an image tag to its digest, so that all tasks run the same image even if the tag moves.</summary>
+internal static class ImagePinning
+{
+    /// <param name="before">the service's current image; null for a new service</param>
+    /// <returns>the credentials to store with the service; null keeps the stored ones</returns>
+    public static async Task<string?> ResolveAsync(
+        Invocation run, ServiceSpecDto spec, string? before, CancellationToken ct)
+    {
+        var container = spec.Container();
+        var when = ImageFlags.WhenToResolve(run);
+        var isNamed = before is null || run.Has("--image");
+        var isNewTag = before is null || StripDigest(container.Image) != StripDigest(before);
+        if (isNewTag && spec.TaskTemplate?.Placement is { } placement)
+            placement.Platforms = null; // they belong to the previous image
+        if (when == ImageFlags.Changed && !isNewTag)
+            container.Image = before;
+        var auth = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, container.Image, ct) : null;
+        if (await ShouldResolveAsync(run, spec, when, isNamed, isNewTag, ct))
+            await PinAsync(run, spec, isNamed, auth, isNewTag ? null : before, ct);
+        return auth;
+    }
+
+    /// <param name="when">the value of <see cref="ImageFlags.Resolve"/>; null for the default</param>
+    internal static async Task<bool> ShouldResolveAsync(
+        Invocation run, ServiceSpecDto spec, string? when, bool isNamed, bool isNewTag, CancellationToken ct) =>
+        when switch
+        {
+            null => isNamed && await CanResolveAsync(run, spec, ct),
+            ImageFlags.Always => true,
+            ImageFlags.Changed => isNewTag,
+            _ => false,
+        };
+
+    /// <summary>A pull policy that avoids registries leaves a tag unresolved, unless the tag was pushed.</summary>
+    internal static async Task<bool> CanResolveAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    {
+        if (!ImageFlags.MayBePreloaded(spec))
+            return true;
+        if (!ImageName.TryParse(spec.Container().Image, out var name) || name.Digest.Length > 0)
+            return false;
+        var tag = PushedReference.TagOf(name);
+        // Versions before 0.3 have no pushed images.
+        var pushed = await OptionalCall.TryAsync(() => run.Api.ListPushedImagesAsync(ct), e => e.Status is 404 or 501);
+        return pushed is not null && pushed.Any(image => image.Name == tag && image.TaggedAt != null);
+    }
+
+    /// <param name="isNamed">whether the user specified the image; false resolves the current tag again</param>
+    /// <param name="before">the current image, if it has the same tag; kept if the registry lookup fails</param>
+    internal static async Task PinAsync(
+        Invocation run, ServiceSpecDto spec, bool isNamed, string? auth, string? before, CancellationToken ct)
+    {
+        var container = spec.Container();
+        var reference = isNamed ? container.Image : StripDigest(container.Image);
+        if (!ImageName.TryParse(reference, out var image) || image.Digest.Length > 0)
+            return; // a host program, or already pinned by the user
+        try
+        {
+            var found = await run.Api.ResolveImageAsync(reference!, auth, ct);
+            container.Image = image.PinnedTo(found.Descriptor.Digest);
+            if (found.Platforms is { Count: > 0 } platforms)
+                spec.Placement().Platforms = [.. platforms.Select(PlatformOf).Distinct()];
+        }
+        catch (CliException e) when (e.Status is not (null or 501 or 503))
+        {
+            var isDenied = e.Status is 401 or 403; // the nodes may still have credentials, stored with the service
+            if ((!isDenied || !isNamed) && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
+            {
+                container.Image = before; // otherwise an unreachable registry would cause all tasks to be replaced
+                run.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
+            }
+            else
+            {
+                if (isNamed && spec.TaskTemplate?.Placement is { } placement)
+                    placement.Platforms = null; // the tag's current image may support other platforms
+                run.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
+                    + "Each node resolves the tag itself, so tasks may run different versions of the image.");
+            }
+            if (isDenied && auth is null)
+                run.Error.WriteLine(
+                    $"  The registry may require credentials: run swarmnet login {image.Registry}, "
+                    + $"then use {ImageFlags.WithAuth}");
+        }
+        catch (CliException e) when (e.Status == 501)
+        {
+            // No node runs images: there is nothing to pin.
+        }
+    }
+
+    internal static string StripDigest(string? image) => TextFormat.Image(image, inFull: false);
+
+    internal static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
+
+    private static PlatformDto PlatformOf(ImagePlatformDto platform) => new()
+    {
+        Os = platform.Os,
+        Architecture = new ImagePlatform(platform.Architecture, platform.Os, platform.Variant ?? "").NodeArchitecture,
+    };
+
+    internal static async Task<string> CredentialsAsync(Invocation run, string? image, CancellationToken ct)
+    {
+        var registry = RegistryOf(image);
+        if (registry is not null && await new CredentialStore(run.Context).FindAsync(registry, ct) is { } found)
+            return found.ToHeader();
+        run.Error.WriteLine($"Warning: no credentials are stored for {registry ?? image}. Run swarmnet login.");
+        return RegistryCredentials.None;
+    }
+}

@@ -1,0 +1,147 @@
+using System.Text.RegularExpressions;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Client.Stacks.Reading;
+
+namespace Orchestrator.Client.Kubernetes;
+
+/// <summary>
+/// Reads manifests that were concatenated without a separator or a final newline. The text is first parsed as it is.
+/// Only if that fails is it split where a new object appears to start, and each part is parsed separately.
+/// </summary>
+internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, ProblemList problems)
+{
+    /// <summary>The offset and line number of the current part.</summary>
+    private int _start;
+    private int _line = 1;
+
+    /// <exception cref="ComposeException">the text is invalid or too large</exception>
+    public static List<YamlValue> Read(string text, ComposeFile file, ProblemList problems)
+    {
+        text = text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+        var (joined, attempt) = (new ConcatenatedFiles(text, file, problems), new ProblemList());
+        if (TryRead(text, file, attempt) is not { } documents)
+            return YamlReader.ReadAll(joined.Split(), file, problems);
+        foreach (var warning in attempt.All)
+            problems.Warning(warning.Location, warning.Text);
+        if (SeparatorInLastValue().Match(text) is { Success: true } dashes)
+            problems.Warning(joined.LocationOf(dashes.Index), "the --- at the end of this line is part of the value: if "
+                + "it separates two files, add a final newline to the first");
+        return documents;
+    }
+
+    private static List<YamlValue>? TryRead(string text, ComposeFile file, ProblemList problems)
+    {
+        try
+        {
+            var documents = YamlReader.ReadAll([(text, 1)], file, problems);
+            return problems.HasErrors ? null : documents;
+        }
+        catch (ComposeException)
+        {
+            return null;
+        }
+    }
+
+    private IEnumerable<(string Text, int Line)> Split()
+    {
+        while (_start < text.Length)
+        {
+            var body = _start + Preamble().Match(text, _start).Length;
+            var end = text.AsSpan(body) is ['{', not '{', ..] ? EndOfFlow(body) : EndOfBlock(body);
+            var part = text[_start..end];
+            if (AttachedSeparator().Match(part) is { Success: true } dashes)
+            {
+                problems.Warning(LocationOf(_start + dashes.Index), "the --- at the end of this line is read as a "
+                    + "separator after a file without a final newline");
+                part = part[..dashes.Index];
+            }
+            yield return (part, _line);
+            (_line, _start) = (LocationOf(end).Line, end);
+        }
+    }
+
+    private int EndOfFlow(int body)
+    {
+        var depth = 0;
+        for (var token = FlowToken().Match(text, body); token.Success; token = token.NextMatch())
+        {
+            if (token.Value == "{")
+                depth++;
+            else if (token.Value == "}" && --depth == 0)
+                return token.Index + 1;
+        }
+        return text.Length;
+    }
+
+    /// <summary>An object ends at a separator, or where a complete second one repeats its top-level keys.</summary>
+    private int EndOfBlock(int body)
+    {
+        var keys = new HashSet<string>(StringComparer.Ordinal) { FirstKey().Match(text, body).Value };
+        for (var next = Boundary().Match(text, Math.Min(body + 1, text.Length)); next.Success; next = next.NextMatch())
+        {
+            if (next.Value == "---")
+                return next.Index;
+            var isComplete = keys.Contains("apiVersion") && keys.Contains("kind")
+                && (keys.Contains("metadata") || keys.Contains("items"));
+            if (isComplete && (next.Value == "{" || StartsObject(next.Index)))
+            {
+                RefuseAttachedComment(next.Index);
+                return next.Index;
+            }
+            if (text[next.Index - 1] == '\n')
+                keys.Add(next.Value);
+        }
+        return text.Length;
+    }
+
+    private bool StartsObject(int offset)
+    {
+        var keys = new HashSet<string>(StringComparer.Ordinal) { FirstKey().Match(text, offset).Value };
+        var next = Boundary().Match(text, offset + 1);
+        while (next.Success && next.Value is not ("---" or "{") && keys.Count < 3 && keys.Add(next.Value))
+            next = next.NextMatch();
+        return keys.Count == 3 && keys.Contains("apiVersion");
+    }
+
+    private void RefuseAttachedComment(int end)
+    {
+        if (AttachedComment().Match(text[_start..end]) is { Success: true } comment)
+            throw problems.Fatal(LocationOf(_start + comment.Index), "the # in this line may belong to the value, or "
+                + "start the next file: give each file a final newline, and separate the files with a line ---");
+    }
+
+    private SourceLocation LocationOf(int offset) => new(file, _line + text.AsSpan(_start..offset).Count('\n'));
+
+    [GeneratedRegex(@"\G(?>\s+|#.*|---(?=\s))*")]
+    private static partial Regex Preamble();
+
+    [GeneratedRegex(@"\G\w*")]
+    private static partial Regex FirstKey();
+
+    [GeneratedRegex("""[{}]|"(?>[^"\\\n]+|\\.)*"?|(?<=[\s\[{,])'[^'\n]*'?|(?<=\s)#.*""")]
+    private static partial Regex FlowToken();
+
+    /// <summary>
+    /// A separator, an identifying top-level key, or the start of a JSON object. In the middle of a line, a key counts
+    /// only if the other one follows unindented, and a brace only if it cannot start a value.
+    /// </summary>
+    [GeneratedRegex(
+        """
+        ^---(?=\s|\z) | ^(?:apiVersion|kind|metadata|items)(?=:)
+        | apiVersion(?<![ ].{10})(?=:[ ].{1,99}\n(?>[ ]*(?:\#.*)?\n){0,9}(?:kind|data|items|metadata):)
+        | kind(?<![ ].{4})(?=:[ ].{1,99}\n(?>[ ]*(?:\#.*)?\n){0,9}(?:apiVersion|metadata):)
+        | ^\{(?!\{) | \{(?<![ \[,:].|[ ]["'].)(?=\s{0,16}"(?:apiVersion|kind)")
+        """, RegexOptions.Multiline | RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex Boundary();
+
+    /// <summary>Three dashes after the last value, after a separator, or after the five that end a PEM block.</summary>
+    [GeneratedRegex(@"---(?=\n(?>\n|#.*)*\z)(?<=(?:[^-\s](?:-{5})?|(?:\A|\n)---)---)(?<!\n *#.*)")]
+    private static partial Regex AttachedSeparator();
+
+    [GeneratedRegex(@"---(?=\n*\z|\n---\s)(?<=[^-\s]---)(?<!#.*)")]
+    private static partial Regex SeparatorInLastValue();
+
+    /// <summary>An unquoted # directly after the value in the last line that has a value.</summary>
+    [GeneratedRegex(@"(?<=\n)[^#""'\n]*[^#\s""']#.*\n(?>\n|#.*)*\z")]
+    private static partial Regex AttachedComment();
+}

@@ -1,0 +1,52 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using System.Text.Unicode;
+
+namespace Orchestrator.Client.Kubernetes;
+
+/// <summary>Decodes concatenated manifests, each of which may be UTF-8 or UTF-16.</summary>
+internal static partial class MixedEncodings
+{
+    /// <returns>the text without the byte order marks of its files</returns>
+    /// <inheritdoc cref="TextFile.Decode"/>
+    public static string Decode(byte[] content)
+    {
+        var (text, start) = (new StringBuilder(), 0);
+        // Latin-1 maps each byte to one character, so that patterns can search the bytes.
+        var marks = Utf16Start().Matches(Encoding.Latin1.GetString(content)).Select(mark => mark.Index);
+        foreach (var end in marks.Append(content.Length))
+        {
+            var chunk = content.AsSpan(start..end);
+            var length = Utf16Length(chunk);
+            text.Append(TextFile.Decode(chunk[..length])).Append(TextFile.Decode(chunk[length..]));
+            start = end;
+        }
+        return FileBom().Replace(text.ToString(), "");
+    }
+
+    /// <summary>The length of the leading UTF-16 text. Appended UTF-8 can start only after the last NUL.</summary>
+    private static int Utf16Length(ReadOnlySpan<byte> chunk)
+    {
+        if (chunk is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]))
+            return 0;
+        var tail = (chunk.LastIndexOf((byte)0) + 2) & ~1;
+        if (tail >= chunk.Length)
+            return chunk.Length;
+        if (chunk[..tail] is [.., 10, 0] or [.., 0, 10] && Utf8.IsValid(chunk[tail..]))
+            return tail;
+        var starts = Utf8Start().Matches(Encoding.Latin1.GetString(chunk[tail..]));
+        return tail + starts.FirstOrDefault(start => start.Index % 2 == 0)?.Index ?? chunk.Length;
+    }
+
+    /// <summary>A UTF-16 byte order mark (BOM). ASCII must follow, because two characters can mimic a BOM.</summary>
+    [GeneratedRegex(@"\xFF\xFE(?:#\x00|(?:[\t-~]\x00){2})|\xFE\xFF(?:\x00#|(?:\x00[\t-~]){2})")]
+    private static partial Regex Utf16Start();
+
+    [GeneratedRegex(@"(?=\xEF\xBB\xBF|[\r\n]{0,4}(?:---|apiVersion:|kind:|# [ -~]{2}|\{\s{0,16}""[a-z])|\n\z)")]
+    private static partial Regex Utf8Start();
+
+    /// <summary>A file's BOM. One after indentation or an opening quote belongs to an embedded value.</summary>
+    [GeneratedRegex(
+        @"^\uFEFF+|\uFEFF(?<!^ +.|: ?[""'].)(?=---|apiVersion:|kind:|metadata:|[#{\r\n])", RegexOptions.Multiline)]
+    private static partial Regex FileBom();
+}

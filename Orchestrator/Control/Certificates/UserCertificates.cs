@@ -1,0 +1,192 @@
+using System.Globalization;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Certificates;
+
+/// <summary>Certificates from the secrets that a service names, always in the service's namespace. Pure.</summary>
+public static class UserCertificates
+{
+    /// <summary>The limit per namespace of hosts with a certificate from any source.</summary>
+    public const int MaxHosts = 5000;
+
+    private const int MaxChainLength = 6;
+    private const int MaxChainCharacters = 24 * 1024;
+
+    /// <summary>Checks a spec's certificate options before it is written.</summary>
+    /// <param name="state">before the write</param>
+    /// <param name="now">for the expiry; the time of the newest event if null</param>
+    /// <returns>the error, or null</returns>
+    public static string? Problem(StateSnapshot state, ServiceSpec spec, DateTimeOffset? now = null)
+    {
+        var (hosts, mode) = (CertificateSources.HostsOf(spec).ToArray(), GatewayOptions.Tls.Of(spec));
+        var names = GatewayOptions.Certificates.Of(spec);
+        // A certificate that has expired since must not block unrelated updates.
+        if (hosts.Length == 0 || IsUnchanged(state, spec, hosts))
+            return null;
+        if (!names.IsEmpty && mode != TlsMode.Auto)
+            return "--domain-certificate requires --domain-tls auto: remove one of the two options";
+        if (mode != TlsMode.Off && HostsOfOtherServices(state, spec).Union(hosts).Count() > MaxHosts)
+            return $"a namespace can have at most {MaxHosts} hosts with certificates: remove some, or use a wildcard";
+        var files = FilesOf(state, spec);
+        return FilesProblem(files, hosts, now ?? state.Events.NewestAt, allowsUnpaired: false)
+            ?? hosts.Select(host => CertificateSources.Of(state, spec, host) switch
+            {
+                CertificateSource.Acme =>
+                    CertificateSources.AcmeRefusal(CertificateSources.SettingsOf(state), host, spec.Namespace),
+                CertificateSource.Secret => Find(files, host).Problem,
+                _ => null,
+            }).FirstOrDefault(problem => problem is not null);
+    }
+
+    /// <summary>Checks the next version of a secret against the services that take a certificate from it.</summary>
+    /// <returns>the error, or null</returns>
+    public static string? RotationProblem(StateSnapshot state, Secret next, DateTimeOffset now)
+    {
+        foreach (var service in state.In(next.Namespace).Services.Values)
+        {
+            var before = FilesOf(state, service.Spec);
+            if (!before.Any(IsRotated))
+                continue;
+            var bundle = PemBundle.Of(next);
+            NamedBundle[] after = [.. before.Select(file => IsRotated(file) ? file with { Bundle = bundle } : file)];
+            string[] hosts = [.. CertificateSources.HostsOf(service.Spec)];
+            // A chain and a key in two secrets cannot change at once. The previous pair is served in between.
+            var isPartial = after.Length > 1 && (bundle.Keys.IsEmpty || bundle.Certificates.IsEmpty);
+            var problem = FilesProblem(after, hosts, now, isPartial, IsRotated)
+                ?? hosts.Where(host => Covers(before, host) && !Covers(after, host))
+                    .Select(host => $"the new certificate is not valid for {host}").FirstOrDefault()
+                ?? (after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null);
+            if (problem is not null && hosts.Length > 0)
+                return $"service {service.Spec.Name} takes a certificate from this secret: {problem}";
+        }
+        return null;
+
+        bool IsRotated(NamedBundle file) => file.Name.Equals(next.Name, StringComparison.OrdinalIgnoreCase);
+    }
+
+    public static bool Covers(StateSnapshot state, ServiceSpec spec, string host) => Covers(FilesOf(state, spec), host);
+
+    /// <summary>The certificate for the host that expires last, with its key and chain.</summary>
+    public static UserCertificate Find(StateSnapshot state, ServiceSpec spec, string host) =>
+        Find(FilesOf(state, spec), host);
+
+    private static bool IsUnchanged(StateSnapshot state, ServiceSpec spec, string[] hosts) =>
+        state.In(spec.Namespace).ServiceNamed(spec.Name)?.Spec is { } old
+        && GatewayOptions.Tls.Of(old) == GatewayOptions.Tls.Of(spec)
+        && GatewayOptions.Certificates.Of(old).SequenceEqual(GatewayOptions.Certificates.Of(spec))
+        && CertificateSources.HostsOf(old).SequenceEqual(hosts);
+
+    private static IEnumerable<string> HostsOfOtherServices(StateSnapshot state, ServiceSpec spec) =>
+        state.In(spec.Namespace).Services.Values.Select(service => service.Spec)
+            .Where(other => !other.Name.Equals(spec.Name, StringComparison.OrdinalIgnoreCase)
+                && GatewayOptions.Domains.IsSet(other) && GatewayOptions.Tls.Of(other) != TlsMode.Off)
+            .SelectMany(CertificateSources.HostsOf);
+
+    private static UserCertificate Find(NamedBundle[] files, string host)
+    {
+        var candidates = files.SelectMany(file => LeavesOf(file, host).Select(leaf => (Secret: file, Leaf: leaf)))
+            .OrderByDescending(candidate => candidate.Leaf.NotAfter).ToArray();
+        foreach (var (file, leaf) in candidates)
+        {
+            if (KeyOf(files, leaf) is not { } key)
+                continue;
+            var issued = leaf.ToIssued(CertificateSource.Secret, IssuersOf([file, .. files], leaf), key.Pem);
+            return issued.Chain.Length > MaxChainCharacters
+                ? new(null, $"the chain in secret {file.Name} is larger than {MaxChainCharacters / 1024} KiB")
+                : new(issued with { Origin = file.Name }, null);
+        }
+        return new(null, candidates is [var first, ..]
+            ? KeyProblem(files, first.Secret)
+            : files.Select(ReadProblem).FirstOrDefault(problem => problem is not null)
+                ?? CertificateSources.WildcardProblem(host));
+    }
+
+    /// <summary>Checks that each file is readable, matches a host, is within its validity, and has a key.</summary>
+    private static string? FilesProblem(
+        NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsUnpaired,
+        Func<NamedBundle, bool>? isChecked = null)
+    {
+        var examined = files.Where(isChecked ?? (_ => true)).ToArray();
+        if (examined.Select(ReadProblem).FirstOrDefault(problem => problem is not null) is { } unreadable)
+            return unreadable;
+        var used = new List<PemCertificate>();
+        foreach (var file in examined)
+        {
+            var leaves = hosts.SelectMany(host => LeavesOf(file, host)).Distinct().ToArray();
+            var names = file.Bundle!.Certificates.SelectMany(cert => cert.Names).Distinct().Take(5).ToArray();
+            if (leaves.Length == 0 && names.Length > 0)
+                return $"the certificate in secret {file.Name} is for {string.Join(", ", names)}, which matches none "
+                    + "of the service's domains";
+            foreach (var leaf in leaves)
+            {
+                if (leaf.NotAfter <= now)
+                    return $"the certificate in secret {file.Name} expired on {Text(leaf.NotAfter)}";
+                if (leaf.NotBefore > now + TimeSpan.FromMinutes(5) && now > DateTimeOffset.UnixEpoch)
+                    return $"the certificate in secret {file.Name} is not valid before {Text(leaf.NotBefore)}";
+                if (!allowsUnpaired && KeyOf(files, leaf) is null)
+                    return KeyProblem(files, file);
+            }
+            used.AddRange(leaves);
+        }
+        if (isChecked is not null || files.Length == 0)
+            return null;
+        if (used.Count == 0)
+            return $"secret {files[0].Name} has no certificate with a DNS name among its subject alternative names: "
+                + "add the server's certificate with another --domain-certificate";
+        return files.Where(file => file.Bundle!.Certificates.IsEmpty
+                && !file.Bundle.Keys.Any(key => used.Any(leaf => leaf.PublicKey == key.PublicKey)))
+            .Select(file => $"the private key in secret {file.Name} matches none of the certificates").FirstOrDefault();
+    }
+
+    private static string? ReadProblem(NamedBundle file) => file.Bundle switch
+    {
+        null => $"secret {file.Name} not found: create it with 'swarmnet secret create {file.Name} FILE'",
+        { Problem: { } problem } => $"secret {file.Name} {problem}",
+        _ => null,
+    };
+
+    private static string KeyProblem(NamedBundle[] files, NamedBundle file) =>
+        files.Prepend(file).FirstOrDefault(other => other.Bundle is { Keys.IsEmpty: false }) is { } holder
+            ? $"the private key in secret {holder.Name} does not match the certificate in secret {file.Name}"
+            : $"the certificate in secret {file.Name} has no private key: append the key to the secret, or add it "
+                + "with another --domain-certificate";
+
+    private static NamedBundle[] FilesOf(StateSnapshot state, ServiceSpec spec) =>
+    [
+        .. GatewayOptions.Certificates.Of(spec).Select(name => new NamedBundle(
+            name, state.In(spec.Namespace).SecretNamed(name) is { } secret ? PemBundle.Of(secret) : null)),
+    ];
+
+    private static bool Covers(NamedBundle[] files, string host) => files.Any(file => LeavesOf(file, host).Any());
+
+    private static IEnumerable<PemCertificate> LeavesOf(NamedBundle file, string host) =>
+        (file.Bundle?.Certificates ?? []).Where(cert => cert.Names.Any(name => DomainName.Covers(name, host)));
+
+    private static PemKey? KeyOf(NamedBundle[] files, PemCertificate leaf) =>
+        files.SelectMany(file => file.Bundle?.Keys ?? []).FirstOrDefault(key => key.PublicKey == leaf.PublicKey);
+
+    /// <summary>Without the root, which clients already have.</summary>
+    private static List<PemCertificate> IssuersOf(NamedBundle[] files, PemCertificate leaf)
+    {
+        var pool = files.SelectMany(file => file.Bundle?.Certificates ?? []).Where(cert => cert.Subject != cert.Issuer)
+            .ToArray();
+        var chain = new List<PemCertificate>();
+        var last = leaf;
+        while (chain.Count < MaxChainLength
+            && Array.Find(pool, cert => cert.Subject == last.Issuer && !chain.Contains(cert)) is { } issuer)
+        {
+            chain.Add(issuer);
+            last = issuer;
+        }
+        return chain;
+    }
+
+    private static string Text(DateTimeOffset time) => time.ToString("u", CultureInfo.InvariantCulture);
+
+    /// <param name="Bundle">null if the secret does not exist</param>
+    private sealed record NamedBundle(string Name, PemBundle? Bundle);
+}
+
+/// <summary>Exactly one of the two is set.</summary>
+public sealed record UserCertificate(IssuedCertificate? Certificate, string? Problem);

@@ -1,0 +1,131 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Safety;
+
+/// <summary>A service that can no longer reach or use another one.</summary>
+/// <param name="Target">the other service, as the dependent names it</param>
+public sealed record BrokenReference(Service Dependent, ReferenceKind Kind, string Target, string Reason);
+
+/// <summary>Finds the references between services that a write would break. Pure.</summary>
+public static class BrokenReferences
+{
+    private static readonly ReferenceKind[] Kinds =
+        [ReferenceKind.AuthServer, ReferenceKind.AwaitedService, ReferenceKind.SharedService];
+
+    /// <returns>the broken references in all namespaces</returns>
+    public static IReadOnlyList<BrokenReference> Of(StateSnapshot state, ImmutableArray<Change> changes)
+    {
+        var before = state.Unscoped;
+        var candidates = changes.Where(change => change.Kind != ChangeKind.Require)
+            .SelectMany(change => AffectedBy(before, change))
+            .Where(service => Kinds.Any(kind => SpecReferences.Of(service.Spec, kind).Any()))
+            .DistinctBy(service => service.Id).ToList();
+        if (candidates.Count == 0 || StateStore.After(before, new() { Changes = changes }, out _) is not { } after)
+            return [];
+        return [.. candidates.SelectMany(dependent => Between(before, after, dependent))];
+    }
+
+    private static IEnumerable<Service> AffectedBy(StateSnapshot state, Change change)
+    {
+        if (change.Table == Table.ServiceNames)
+            return RouteClaims.Owners(state, RouteClaims.OnForwardAuth);
+        return change.Table == Table.Services && state.Service(new(change.Key)) is { } service
+            ? Dependents.Of(state, service).Append(service)
+            : [];
+    }
+
+    /// <summary>Reports only new problems, and only for references that both versions of the dependent have.</summary>
+    private static IEnumerable<BrokenReference> Between(StateSnapshot before, StateSnapshot after, Service old)
+    {
+        if (after.Service(old.Id) is not { } dependent || !WillRun(after, dependent))
+            yield break;
+        foreach (var kind in Kinds)
+            foreach (var target in SpecReferences.Of(old.Spec, kind).Intersect(SpecReferences.Of(dependent.Spec, kind)))
+            {
+                var (was, now) = (new Link(before, old, kind, target), new Link(after, dependent, kind, target));
+                if (now.Problems().Except(was.Problems()).Concat(now.LossesSince(was)).FirstOrDefault() is { } reason)
+                    yield return new(dependent, kind, now.Name, reason);
+            }
+    }
+
+    private static bool WillRun(StateSnapshot state, Service service) => service.Spec.Mode.IsJob
+        ? ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest?.IsOpen == true
+        : !InUse.IsScaledToZero(state, service);
+
+    /// <summary>One reference to a service, in one state.</summary>
+    private sealed class Link(StateSnapshot state, Service dependent, ReferenceKind kind, string target)
+    {
+        private readonly AuthAddress? _address =
+            kind == ReferenceKind.AuthServer ? AuthAddress.Parse(target).Value : null;
+
+        public string Name => _address?.Name ?? target;
+
+        private AuthServer? Auth => _address is null ? null : AuthServers.Resolve(state, dependent, _address).Server;
+
+        private Service? Server => _address is null
+            ? state.In(dependent.Namespace).ResolveService(target)
+            : state.Service(Auth?.Service ?? new(""));
+
+        public IEnumerable<string> Problems()
+        {
+            if (Server is not { } server)
+            {
+                yield return _address is null
+                    ? $"{Name} no longer exists"
+                    : AuthServers.Resolve(state, dependent, _address).Problem!;
+                yield break;
+            }
+            if (InUse.IsScaledToZero(state, server))
+                yield return $"{Name} has 0 replicas";
+            if (!state.Nodes.Values.Any(node => PlacementFit.Allows(node, server.Spec)))
+                yield return $"no node meets the constraints of {Name}";
+            if (!IsCalled(server))
+                yield break;
+            if (!SharedNetworks(server).Any())
+                yield return "they share no network";
+            else if (!NetworkPolicies.AllowsAnyPort(state, server, dependent))
+                yield return $"the --allow-from of {Name} does not list the caller";
+        }
+
+        /// <summary>The ports, aliases and mounts that the server no longer offers to the dependent.</summary>
+        public IEnumerable<string> LossesSince(Link earlier)
+        {
+            if (Server is not { } server || earlier.Server is not { } old)
+                return [];
+            if (Auth is { } auth)
+                return HasMovedPort(old.Spec, server.Spec, auth.Port) ? [$"{Name} has replaced port {auth.Port}"] : [];
+            if (IsCalled(server))
+                return earlier.AliasesOf(old).Except(AliasesOf(server), StringComparer.OrdinalIgnoreCase)
+                    .Select(alias => $"{Name} no longer has the alias {alias}");
+            var sharesVolumes = Dependencies.Of(dependent.Spec).Any(link => link.Volumes && link.Service == target);
+            return sharesVolumes
+                ? MountTargetsOf(old).Except(MountTargetsOf(server)).Select(path => $"{Name} no longer mounts {path}")
+                : [];
+        }
+
+        /// <summary>A service usually calls the service that it waits for, unless it waits for completion.</summary>
+        private bool IsCalled(Service server) => kind == ReferenceKind.AwaitedService && !server.Spec.Mode.IsJob
+            && !ServiceOptions.DependsOn.Of(dependent.Spec).Contains(new(target, StartCondition.Completed));
+
+        private IEnumerable<string> SharedNetworks(Service server) =>
+            SpecReferences.Of(server.Spec, ReferenceKind.Network)
+                .Intersect(SpecReferences.Of(dependent.Spec, ReferenceKind.Network));
+
+        private IEnumerable<string> AliasesOf(Service server) => server.Spec.Template.Networks
+            .Where(joined => SharedNetworks(server).Contains(joined.Network)).SelectMany(joined => joined.Aliases);
+
+        private static IEnumerable<string> MountTargetsOf(Service service) =>
+            service.Spec.Template.Container.Mounts.Select(mount => mount.Target);
+
+        /// <summary>A spec need not declare its ports, so one that is merely dropped may still be open.</summary>
+        private static bool HasMovedPort(ServiceSpec old, ServiceSpec spec, int port) =>
+            PortsOf(old).Except(PortsOf(spec)).Contains(port) && PortsOf(spec).Except(PortsOf(old)).Any();
+
+        private static IEnumerable<int> PortsOf(ServiceSpec spec) =>
+            TargetPorts.AllDeclared(spec).Concat((spec.Endpoint?.Ports ?? []).Select(port => (int)port.Target));
+    }
+}

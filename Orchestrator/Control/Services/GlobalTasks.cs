@@ -1,0 +1,144 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Keeps one task on each eligible node for global services and jobs. An unreachable node keeps its task, which
+/// cannot move elsewhere and may still be running.
+/// </summary>
+internal static class GlobalTasks
+{
+    /// <param name="run">the job's run number; 0 for a service</param>
+    /// <param name="template">the revision for new tasks; its constraints apply to all tasks</param>
+    public static void Apply(TaskPlan plan, ServiceId service, ulong run, ulong template)
+    {
+        var spec = plan.State.Revision(service, template)!.Spec;
+        StopIneligible(plan, run, spec);
+        Fill(plan, run, template, spec);
+    }
+
+    /// <summary>Whether the run's task has finished on every eligible node, with any outcome.</summary>
+    public static bool HasRunFinished(TaskPlan plan, ServiceId service, JobRun run)
+    {
+        var spec = plan.State.Revision(service, run.Template)!.Spec;
+        var finished = plan.Active.Where(task => task.Run == run.Number && Restarts.IsFinal(plan.State, task))
+            .Select(task => task.PinnedNode)
+            .Concat(plan.CompletedSlots.Where(done => done.Run == run.Number).Select(done => done.Node)).ToHashSet();
+        var isRunning = plan.Active.Any(task => task.Run == run.Number && task.Status.State.HoldsResources()
+            && !NodeFitness.IsLost(plan.State, task));
+        return !isRunning && finished.Count > 0 && plan.State.Nodes.Values.All(node => finished.Contains(node.Id)
+            || !node.IsSchedulable || PlacementFit.RejectionOf(node, spec) is not null);
+    }
+
+    /// <summary>
+    /// Stops the running tasks on the nodes that the constraints exclude. Call it after the rolling update step, so
+    /// that the tasks of the new template serve first.
+    /// </summary>
+    public static void StopExcluded(TaskPlan plan, Service service, UpdateProgress progress)
+    {
+        var state = plan.State;
+        var spec = state.Revision(service.Id, progress.TemplateFor(null))!.Spec;
+        var excluded = plan.Active.Where(task => ExclusionOf(state, task, spec) is not null).ToList();
+        if (excluded.Count == 0)
+            return;
+        var hasNode = HasNodeFor(state, service.Id, spec);
+        // Checked here too: if the previous revision also matches no node, the update is not on hold.
+        var mayUpdate = hasNode || progress.Policy.FailureAction == FailureAction.Continue;
+        // The budget counts a new task as unavailable only once it is stored.
+        var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldWriter(task));
+        var isUpdating = plan.Active.Except(excluded).Any(task => progress.IsUpdating(task) && !WaitsForOldWriter(task));
+        var allowance =
+            isUpdating ? 0 : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
+        foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
+        {
+            var reason = ExclusionOf(state, task, spec)!;
+            var hasBudget = AvailabilityGate.HasBudget(state, task);
+            if (hasBudget && isAddingTask)
+                continue;
+            // If the task's own revision excludes the node, the node has changed. Otherwise the update excludes it.
+            var hasNodeChanged = !PlacementFit.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
+            if (hasNodeChanged)
+            {
+                if (hasNode || !hasBudget)
+                    plan.TryDismiss(task, StopCause.Constraints, reason);
+            }
+            else if (mayUpdate && allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))
+                allowance--;
+        }
+
+        // The nodes may share storage, so a writer on a new node starts only after the old one has stopped.
+        bool WaitsForOldWriter(ServiceTask task) =>
+            task is { IsReleased: false, Restart: null } && progress.IsSingleWriter(task);
+    }
+
+    /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
+    /// <returns>why the update cannot proceed; null if it can</returns>
+    public static string? ReasonToHoldUpdate(StateSnapshot state, Service service)
+    {
+        if (service is not { Spec.Mode.Kind: ModeKind.Global, UpdateStatus: { From: { } from } status })
+            return null;
+        var isReplacingTasks = from != service.TemplateRevision && (status.IsInProgress || status.IsPaused);
+        if (!isReplacingTasks || state.Revision(service.Id, from)?.Spec is not { } before)
+            return null;
+        var excluded = state.Nodes.Values.FirstOrDefault(
+            node => !PlacementFit.Allows(node, service.Spec) && PlacementFit.RejectionOf(node, before) is null);
+        return excluded is null || HasNodeFor(state, service.Id, service.Spec)
+            ? null
+            : $"no available node meets the new constraints: {PlacementFit.RejectionOf(excluded, service.Spec)}";
+    }
+
+    /// <returns>why <see cref="StopExcluded"/> has to stop the task; null for all other tasks</returns>
+    public static string? ExclusionOf(StateSnapshot state, ServiceTask task, ServiceSpec spec) =>
+        task is { Run: 0, Status.State: TaskState.Running, PinnedNode: { } nodeId }
+        && state.Node(nodeId) is { Spec.Availability: not Availability.Drain } node
+            ? PlacementFit.RejectionOf(node, spec)
+            : null;
+
+    /// <summary>Whether any node suits the spec. A paused or full node counts if it runs the service's task.</summary>
+    public static bool HasNodeFor(StateSnapshot state, ServiceId service, ServiceSpec spec)
+    {
+        var running = state.TasksOf(service).Values
+            .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running })
+            .Select(task => task.PinnedNode).ToHashSet();
+        return state.Nodes.Values.Any(node => (node.IsSchedulable || (node.IsReady && running.Contains(node.Id)))
+            && PlacementFit.RejectionOf(node, spec) is null);
+    }
+
+    private static void StopIneligible(TaskPlan plan, ulong run, ServiceSpec spec)
+    {
+        foreach (var task in plan.Tasks)
+        {
+            if (task.Run != run || task.PinnedNode is not { } nodeId)
+                continue;
+            if (plan.State.Node(nodeId) is not { } node)
+            {
+                plan.TryStop(task, StopCause.NodeLost, TaskState.Remove); // nothing else would clear its history
+                continue;
+            }
+            if (task.Desired > TaskState.Complete || Restarts.IsFinal(plan.State, task)
+                || PlacementFit.RejectionOf(node, spec) is not { } reason)
+                continue;
+            if (node.Spec.Availability == Availability.Drain)
+            {
+                if (!NodeFitness.LeavesLast(plan.State, task) && !NodeFitness.WaitsForBudget(plan, task))
+                    plan.TryDismiss(task, StopCause.ForcedDrain, reason);
+            }
+            else if (ExclusionOf(plan.State, task, spec) is null)
+                plan.TryDismiss(task, StopCause.Constraints, reason);
+        }
+    }
+
+    private static void Fill(TaskPlan plan, ulong run, ulong template, ServiceSpec spec)
+    {
+        var covered = plan.Active.Select(task => task.SlotKey).Concat(plan.CompletedSlots).ToHashSet();
+        var missing = from node in plan.State.Nodes.Values
+                      let slot = new TaskSlot(run, 0, node.Id)
+                      where !covered.Contains(slot) && node.IsSchedulable
+                          && PlacementFit.RejectionOf(node, spec) is null
+                      select slot;
+        Replacement.Fill(plan, missing.Take(Scaling.MaxNewTasks), template);
+    }
+}

@@ -1,0 +1,47 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// Exclusive services run at most one task per slot, even during a partition. A node that loses contact with the
+/// leader stops (fences) such tasks itself, and the managers replace them only afterwards.
+/// </summary>
+public static class ExclusiveServices
+{
+    /// <summary>How long an exclusive task keeps running after the last request that a leader responded to.</summary>
+    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
+
+    /// <summary>Extra time, beyond the stop grace period, for a node that is busy when the lease expires.</summary>
+    public static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
+
+    /// <summary>Two tasks of a slot must never run at once, with or without a fence.</summary>
+    public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
+
+    /// <summary>The user has explicitly requested fencing.</summary>
+    public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsImplied(spec);
+
+    /// <summary>The labels without the exclusive label if it was only implied.</summary>
+    public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>
+        IsImplied(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
+
+    public static bool IsStatefulSet(ServiceSpec spec) => spec.Labels.TryGetValue(WorkloadLabels.Origin, out var origin)
+        && origin.StartsWith("StatefulSet/", StringComparison.Ordinal);
+
+    /// <summary>
+    /// Clients before 0.4 mark every StatefulSet without a volume claim as exclusive. Later ones always give such a set
+    /// <see cref="ServiceOptions.Reschedule"/>.
+    /// </summary>
+    private static bool IsImplied(ServiceSpec spec) => IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)
+        && !spec.Template.AllMounts().Any(
+            mount => mount is { Type: MountType.Volume, Volume: null or { Driver: null } });
+
+    internal static string? Conflict(ServiceSpec spec) =>
+        spec.Update?.Order == UpdateOrder.StartFirst ? StartFirstError("UpdateConfig")
+        : spec.Rollback?.Order == UpdateOrder.StartFirst ? StartFirstError("RollbackConfig")
+        : null;
+
+    private static string StartFirstError(string field) =>
+        $"{field}.Order: start-first briefly runs two tasks in a slot, but label {ServiceOptions.Exclusive.Label} "
+        + "allows only one: use stop-first, or remove the label";
+}

@@ -1,0 +1,33 @@
+using Orchestrator.Core.Model;
+
+namespace Orchestrator.Core.Options;
+
+/// <summary>Maps the kinds of host access that a daemon must allow to the agent abilities that report them.</summary>
+public static class HostAccessSetting
+{
+    public const string Flag = "--allow-host-access";
+
+    private static readonly (AgentAbilities Ability, string Name)[] All =
+    [
+        (AgentAbilities.AllowsPrivileged, "privileged"), (AgentAbilities.AllowsDevices, "devices"),
+        (AgentAbilities.AllowsHostPid, "host-pid"),
+    ];
+
+    /// <param name="text">comma-separated values of the daemon's setting</param>
+    /// <exception cref="FormatException">a value is unknown</exception>
+    public static AgentAbilities Parse(string text) => text.Split(',', StringSplitOptions.TrimEntries).Aggregate(
+        AgentAbilities.None,
+        (all, name) => Array.Find(All, known => known.Name == name) is { Name: not null } found
+            ? all | found.Ability
+            : throw new FormatException("expected privileged, devices or host-pid"));
+
+    public static AgentAbilities RequiredBy(IReadOnlyDictionary<string, string> labels) =>
+        labels.Count == 0 ? AgentAbilities.None
+        : (ServiceOptions.Privileged.Read(labels) ? AgentAbilities.AllowsPrivileged : 0)
+            | (ServiceOptions.Devices.Read(labels).IsEmpty ? 0 : AgentAbilities.AllowsDevices)
+            | (ServiceOptions.HostPid.Read(labels) ? AgentAbilities.AllowsHostPid : 0);
+
+    /// <returns>the values of the daemon's setting for these abilities; empty if there are none</returns>
+    public static string Format(AgentAbilities abilities) =>
+        string.Join(',', All.Where(known => abilities.HasFlag(known.Ability)).Select(known => known.Name));
+}

@@ -1,0 +1,66 @@
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.Executable.Clustering;
+
+/// <summary>Bootstraps a new cluster: its CA, join tokens and first manager.</summary>
+internal sealed class ClusterBootstrap(
+    CertificateAuthority ca, NodeIdentity identity, ClusterSpec spec, string unlockKey) : IDisposable
+{
+    /// <inheritdoc cref="Cluster.UnlockKey"/>
+    public string UnlockKey => unlockKey;
+
+    public NodeIdentity Identity => identity;
+
+    public static ClusterBootstrap Create(ClusterSpec spec, HostContext context)
+    {
+        var ca = CertificateAuthority.Create(context.Now);
+        var peer = new PeerIdentity(
+            new NodeId(context.Ids.Next()), NodeRole.Manager, new ClusterId(context.Ids.Next()));
+        using var request = new KeyAndRequest();
+        var certificate = ca.Issue(peer, request.RequestPem, context.Now, spec.CertificateLifetime);
+        var unlockKey = spec.AutoLock ? UnlockKeys.Create(context.Ids) : "";
+        return new ClusterBootstrap(ca, request.Complete(certificate, ca.CertificatePem), spec, unlockKey);
+    }
+
+    /// <param name="runtime">this host's runtime; the agent reports the rest of the node description later</param>
+    public Transaction FirstTransaction(
+        InitCommand command, string managerAddress, string runtime, HostContext context)
+    {
+        var cluster = new Cluster
+        {
+            Id = Identity.ClusterId,
+            Meta = ObjectMeta.New(context.Now),
+            Spec = spec,
+            CaCertificate = ca.CertificatePem,
+            CaKey = ca.KeyPem,
+            UnlockKey = UnlockKey,
+            WorkerToken = JoinToken.Create(ca.Certificate, context.Ids).Reveal(),
+            ManagerToken = JoinToken.Create(ca.Certificate, context.Ids).Reveal(),
+        };
+        var node = new Node
+        {
+            Id = Identity.NodeId,
+            Meta = ObjectMeta.New(context.Now),
+            Spec = new NodeSpec { Role = NodeRole.Manager, Availability = command.Availability },
+            Description = new NodeDescription { Hostname = context.Options.Hostname, Runtime = runtime },
+            Status = new NodeStatus { Since = context.Now },
+            ManagerAddress = managerAddress,
+        };
+        var routed = new NodeDescription { Networking = new NodeNetworking { Routes = HostRoutes.Read() } };
+        var ingress = IngressNetwork.New(
+            StateSnapshot.Empty, cluster, new NetworkId(context.Ids.Next()), context.Now,
+            node with { Description = routed });
+        // A new cluster has no older managers, so it starts at the current format.
+        return Transaction.Of(Change.Create(ingress.Cluster), Change.Create(ingress.Network), Change.Create(node)) with
+        {
+            Format = Transaction.CurrentFormat,
+        };
+    }
+
+    public void Dispose() => ca.Dispose();
+}

@@ -1,0 +1,177 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Executable.Composition;
+using Orchestrator.Executable.Configuration;
+using Orchestrator.Executable.DaemonHost;
+using Orchestrator.Manager.Api;
+using Orchestrator.Manager.Api.Nodes;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.Raft.Algorithm;
+
+namespace Orchestrator.Executable.Clustering;
+
+/// <summary>
+/// The steps before a node leaves its cluster: leave the Raft group, and stop the node's tasks, which would otherwise
+/// run unmanaged forever.
+/// </summary>
+internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
+{
+    private static readonly TimeSpan StopTasksTimeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>Shorter than the client's timeout, so that a forced leave still gets a response.</summary>
+    private static readonly TimeSpan ForcedStopTimeout = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan LeaveNetworksTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>The time for the other managers to commit the removal.</summary>
+    private static readonly TimeSpan StepDownTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The retry delay after an update conflict, or while there is no leader.</summary>
+    private static readonly TimeSpan StepDownRetryDelay = TimeSpan.FromMilliseconds(200);
+
+    /// <param name="force">continue even if some tasks cannot be stopped</param>
+    /// <exception cref="ApiException">the tasks could not be stopped; the node stays in the cluster</exception>
+    public async Task StopTasksAsync(RunningNode current, bool force, CancellationToken ct)
+    {
+        var timeout = force ? ForcedStopTimeout : StopTasksTimeout;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        limit.CancelAfter(timeout);
+        try
+        {
+            await current.StopTasksAsync(limit.Token);
+        }
+        catch (OperationCanceledException) when (ct.IsCancellationRequested)
+        {
+            throw ApiException.Unavailable("the daemon is stopping: this node has not left its cluster");
+        }
+        catch (Exception exception) when (exception is RuntimeException or OperationCanceledException)
+        {
+            var why = exception is RuntimeException
+                ? exception.Message
+                : $"they did not stop within {timeout.TotalSeconds:0} s";
+            if (force)
+            {
+                LogTasksLeft(logger, why);
+                return;
+            }
+            current.ResumeSessions();
+            throw ApiException.Unavailable($"this node's tasks could not be stopped: {why}; the node stays in the "
+                + "cluster. Start the engine again, or use --force to leave the tasks running");
+        }
+    }
+
+    /// <summary>For a locked manager, which has no agent: removes its tasks and networks through the runtime.</summary>
+    public async Task RemoveTasksAsync(StoredNode state, CancellationToken ct)
+    {
+        using var network = RunningNode.NetworkOf(state, context);
+        await using var runtime = RuntimeFactory.Create(
+            state.Runtime, new ClusterId(state.ClusterId), context, network);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        limit.CancelAfter(ForcedStopTimeout);
+        try
+        {
+            await Task.WhenAll((await runtime.ListAsync(limit.Token)).Select(async task =>
+            {
+                await runtime.StopAsync(task.ContainerId, ForcedStopTimeout / 2, limit.Token);
+                await runtime.RemoveAsync(task.ContainerId, limit.Token);
+            }));
+            await runtime.ReconcileNetworksAsync([], limit.Token);
+            var scratch = new ScratchVolumes(context.Paths.Agent);
+            foreach (var task in scratch.Tasks)
+                await scratch.DeleteAsync(task, limit.Token);
+            DurableFile.DeleteDirectory(HostMemory.Find(context.Options.DataDirectory));
+        }
+        catch (Exception exception) when (exception is RuntimeException or OperationCanceledException or IOException
+            or UnauthorizedAccessException)
+        {
+            LogTasksLeft(logger, exception.Message);
+        }
+        await LeaveNetworksAsync(network.RemoveAsync);
+    }
+
+    /// <summary>Best effort: failures are logged and do not prevent the node from leaving.</summary>
+    public async Task LeaveNetworksAsync(Func<CancellationToken, Task> leave)
+    {
+        using var limit = new CancellationTokenSource(LeaveNetworksTimeout, context.Time);
+        try
+        {
+            await leave(limit.Token);
+        }
+        catch (Exception exception) when (exception is NetworkException or RuntimeException or IOException
+            or UnauthorizedAccessException or OperationCanceledException)
+        {
+            LogNetworksLeft(logger, exception.Message);
+        }
+    }
+
+    /// <summary>
+    /// Leaves the Raft group first, because a dead member would reduce the group's fault tolerance. Gives up after a
+    /// short timeout, so that a forced leave is not blocked.
+    /// </summary>
+    public async Task StepDownAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
+    {
+        using var limit = new CancellationTokenSource(StepDownTimeout, context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        var why = "the other managers did not commit its removal in time";
+        try
+        {
+            while (await TryDemoteAsync(manager, replica, linked.Token) is { } problem)
+            {
+                why = problem;
+                await Task.Delay(StepDownRetryDelay, context.Time, linked.Token);
+            }
+            await replica.WaitForRemovalAsync(linked.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            LogStaysMember(logger, why);
+        }
+    }
+
+    /// <returns>the reason why the demotion was not stored; null on success</returns>
+    private static async Task<string?> TryDemoteAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
+    {
+        try
+        {
+            await manager.Proposer.ReadBarrierAsync(ct);
+            var self = replica.Node.Status.Membership.Find(replica.Node.Status.Self)?.Node ?? "";
+            if (manager.Store.Current.Node(new NodeId(self)) is not { } row)
+                return "it has not finished joining the group";
+            await NodeWrites.UpdateAsync(
+                manager, new NodeVersion(self, row.Meta.Version), row.Spec with { Role = NodeRole.Worker }, force: true,
+                ct);
+            return null;
+        }
+        catch (Exception e) when (e is ApiException or ProposalException)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>For a node that was removed from the cluster. Never forces, because no user has requested it.</summary>
+    /// <returns>false if the tasks could not be stopped</returns>
+    public async Task<bool> TryStopTasksAsync(RunningNode removed, CancellationToken ct)
+    {
+        try
+        {
+            await StopTasksAsync(removed, force: false, ct);
+            return true;
+        }
+        catch (ApiException exception)
+        {
+            LogTasksLeft(logger, exception.Message);
+            return false;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning,
+        "this manager is leaving but is still a member of the Raft group: {Why}. Remove it on another manager: "
+        + "swarmnet node rm --force")]
+    private static partial void LogStaysMember(ILogger logger, string why);
+
+    [LoggerMessage(LogLevel.Warning, "the cluster's networks were not fully removed from this host: {Reason}")]
+    private static partial void LogNetworksLeft(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "tasks were left running: {Reason}")]
+    private static partial void LogTasksLeft(ILogger logger, string reason);
+}

@@ -1,0 +1,82 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Security;
+using Orchestrator.Raft;
+
+namespace Orchestrator.Executable.Composition;
+
+/// <summary>On every manager: applies changes of the cluster's unlock key and CA to this host's disk.</summary>
+/// <remarks>Create it before the Raft loop runs, while the store holds only the snapshot.</remarks>
+internal sealed partial class KeyReconciler(StateStore store, RaftNode node, DiskSeal seal, ILogger logger)
+{
+    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
+
+    /// <summary>The trusted CAs in this manager's snapshot.</summary>
+    private volatile string[] _roots = store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
+
+    /// <summary>Whether this manager would know exactly these CAs after a restart without a quorum.</summary>
+    public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_roots);
+
+    public async Task RunAsync(CancellationToken ct)
+    {
+        await foreach (var _ in store.WatchAsync(0, ct))
+            for (var failures = 1; !await TryApplyAsync(ct); failures++)
+                await Task.Delay(Retry.Delay(failures, 0), node.Time, ct);
+    }
+
+    private async Task<bool> TryApplyAsync(CancellationToken ct)
+    {
+        if (store.Current.Cluster is not { } cluster)
+            return true;
+        try
+        {
+            if (!seal.HasApplied(cluster.UnlockKey))
+            {
+                // A manager that replays its log passes through keys that were replaced since.
+                await node.ReadBarrierAsync(ct);
+                seal.ApplyKey(() => store.Current.Cluster!.UnlockKey);
+                LogApplied(logger, store.Current.Cluster!.Spec.AutoLock ? "on" : "off");
+            }
+            if (seal.NeedsNewLogKey)
+            {
+                await ReplaceLogKeyAsync(ct);
+                seal.LogKeyReplaced();
+                LogSealed(logger);
+            }
+            var roots = CaRotations.RootsOf(cluster);
+            if (!HasStored(roots))
+            {
+                // Writes snapshots without the old CA key. They also let this manager serve CaCatchUp without a quorum.
+                if (!cluster.Successions.IsEmpty)
+                    await ReplaceLogKeyAsync(ct);
+                _roots = [.. roots];
+            }
+            return true;
+        }
+        catch (ProposalException)
+        {
+            return false; // no leader yet
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            LogFailed(logger, e.Message);
+            return false;
+        }
+    }
+
+    private async Task ReplaceLogKeyAsync(CancellationToken ct)
+    {
+        // The first call may only complete a replacement that began earlier.
+        await node.RotateKeyAsync(ct);
+        await node.RotateKeyAsync(ct);
+    }
+
+    [LoggerMessage(LogLevel.Information, "this manager has applied the cluster's unlock key; autolock is {State}")]
+    private static partial void LogApplied(ILogger logger, string state);
+
+    [LoggerMessage(LogLevel.Information, "autolock: no key from before autolock can decrypt the Raft log any more")]
+    private static partial void LogSealed(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "cannot apply the cluster's unlock key to this disk, retrying: {Error}")]
+    private static partial void LogFailed(ILogger logger, string error);
+}

@@ -1,0 +1,114 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Api.Access;
+using Orchestrator.Manager.Api.Plugins.Reviews;
+using Orchestrator.Manager.Api.Quotas;
+using Orchestrator.Manager.Api.Services;
+using Orchestrator.Raft;
+
+namespace Orchestrator.Manager.Api.Common;
+
+internal static class Proposals
+{
+    /// <summary>The retry limit for conflicts with concurrent writers.</summary>
+    public const int Attempts = 20;
+
+    /// <summary>High, because a follower's write loses every race while the leader keeps writing the row.</summary>
+    private const int AttemptsOnSharedRow = 1000;
+
+    public static Task<Applied> ProposeAsync(
+        this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
+    {
+        ClusterLevel.RequireKinds(manager, changes);
+        var transaction = Transaction.Of(changes) with { At = manager.Time.GetUtcNow() };
+        // A dry run must not appear in the metrics and traces of commits.
+        return manager.IsDryRun
+            ? manager.Proposer.ProposeAsync(transaction.ToCommand(), ct).AsTask()
+            : ProposeAsync(manager.Proposer, transaction, ct);
+    }
+
+    /// <summary>For changes that have already passed admission on a scratch copy of the state.</summary>
+    public static async Task<bool> TryProposeAsync(
+        this ManagerContext manager, Transaction transaction, CancellationToken ct) =>
+        (await ProposeAsync(manager.Proposer, transaction, ct)).Accepted;
+
+    /// <summary>Recomputes the changes from the latest state and retries until they are accepted.</summary>
+    /// <param name="decide">returns no changes if there is nothing to do; may throw <see cref="ApiException"/></param>
+    /// <returns>the warnings of admission plugins, and those about dependent services</returns>
+    public static async Task<IReadOnlyList<string>> CommitAsync(
+        this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
+        int attempts = Attempts)
+    {
+        var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
+        IReadOnlyList<BrokenReference> cutoffs = [];
+        for (var round = 0; round < Attempts; round++)
+        {
+            var pending = await RetryUnderLockAsync(manager, DecideAndCompare, reviews, attempts, ct);
+            if (pending.IsEmpty)
+                return [.. reviews.Warnings, .. CutoffWarnings.Of(manager.Caller, cutoffs)];
+            // Outside the namespace's lock, so that a slow plugin delays no other write.
+            await reviews.RunAsync(pending, ct);
+        }
+        throw ApiException.Unavailable("the service keeps being modified during its review: try again");
+
+        IEnumerable<Change> DecideAndCompare(StateSnapshot state)
+        {
+            ImmutableArray<Change> changes = [.. decide(state)];
+            cutoffs = BrokenReferences.Of(state, changes);
+            return changes;
+        }
+    }
+
+    /// <inheritdoc cref="RetryAsync"/>
+    private static async Task<ImmutableArray<SpecReview>> RetryUnderLockAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+        CancellationToken ct)
+    {
+        if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
+            return await RetryAsync(manager, decide, reviews, attempts, ct);
+        var quotaLock = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
+        await quotaLock.WaitAsync(ct);
+        try
+        {
+            return await RetryAsync(manager, decide, reviews, Math.Max(attempts, AttemptsOnSharedRow), ct);
+        }
+        finally
+        {
+            quotaLock.Release();
+        }
+    }
+
+    /// <returns>the specs that need a review before anything is proposed; empty when the write is done</returns>
+    private static async Task<ImmutableArray<SpecReview>> RetryAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+        CancellationToken ct)
+    {
+        var subject = "";
+        for (var attempt = 0; attempt < attempts; attempt++)
+        {
+            var state = manager.State;
+            ImmutableArray<Change> changes = [.. decide(state)];
+            if (changes.IsEmpty)
+                return [];
+            changes = WriteAdmission.Admit(manager, state, changes);
+            if (reviews.Pending(state, changes) is { IsEmpty: false } pending)
+                return pending;
+            var applied = await manager.ProposeAsync(changes.AsSpan(), ct);
+            if (applied.Accepted)
+                return [];
+            subject = applied.Refusal?.Subject ?? "";
+            // This row also orders the writes of services that gain host access, or share another's network or volumes.
+            if (changes.Any(change => change.Value is AccessSettings))
+                attempts = Math.Max(attempts, AttemptsOnSharedRow);
+        }
+        throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
+    }
+
+    private static async Task<Applied> ProposeAsync(IProposer proposer, Transaction transaction, CancellationToken ct)
+    {
+        var applied = await proposer.ProposeAsync(transaction, ct);
+        return applied.Refusal is { Kind: RefusalKind.Stale, Subject: FencedProposer.Subject }
+            ? throw ApiException.Unavailable("the change was not applied because the leader changed. Try again")
+            : applied;
+    }
+}

@@ -1,0 +1,67 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Access;
+
+namespace Orchestrator.Manager.Api.Http;
+
+/// <summary>
+/// Runs a read barrier, so that a request on any manager sees every acknowledged write. Applies to all endpoints not
+/// marked with <see cref="ReadBarrierMetadata.SkipsReadBarrier"/>. Writes need it too: they are computed from the local state,
+/// which could otherwise be older than what the client just read from another manager.
+/// </summary>
+internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext context)
+{
+    private static readonly TimeSpan BarrierTimeout = TimeSpan.FromSeconds(5);
+
+    public async Task InvokeAsync(HttpContext http)
+    {
+        if (context.Manager is { } manager && NeedsFreshState(http))
+            await RunBarrierAsync(manager, http.RequestAborted);
+        await next(http);
+    }
+
+    private static bool NeedsFreshState(HttpContext http) =>
+        http.GetEndpoint()?.Metadata.GetMetadata<SkipsReadBarrier>() is null && !AllowsStale(http)
+        && !IsAboutThisHost(http) && !http.IsFromUser(); // authentication already ran the barrier
+
+    /// <summary>Tools on a task's socket follow this host's containers, which must work without a quorum.</summary>
+    private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Own
+        && http.RequiredPermission() is { Verb: Verb.Read, Kind: "event" or "network" };
+
+    private static bool AllowsStale(HttpContext http) => http.Argument("consistency") switch
+    {
+        "" or "strong" => false,
+        "stale" when IsRead(http) => true,
+        "stale" => throw ApiException.Bad("consistency: 'stale' is only valid for reads, because changes always use "
+            + "the latest state. Omit the parameter"),
+        var other => throw ApiException.Bad($"consistency: unknown value '{other}': use 'strong' (the default), which "
+            + "checks with the leader, or 'stale', which reads this manager's local state"),
+    };
+
+    private static bool IsRead(HttpContext http) => HttpMethods.IsGet(http.Request.Method)
+        || http.GetEndpoint()?.Metadata.GetMetadata<OnlyReads>() is not null;
+
+    public static async Task RunBarrierAsync(ManagerContext manager, CancellationToken aborted)
+    {
+        if (!await manager.Proposer.TryReadBarrierAsync(BarrierTimeout, manager.Time, aborted))
+            throw new ProposalException(
+                ProposalFailure.NoLeader,
+                $"the managers did not confirm the state within {BarrierTimeout.TotalSeconds:0} s: try again");
+    }
+}
+
+/// <summary>Marks endpoints that need no cluster state, or must respond even without a quorum.</summary>
+internal sealed record SkipsReadBarrier;
+
+/// <summary>Marks endpoints that change nothing, although their request has a body.</summary>
+internal sealed record OnlyReads;
+
+internal static class ReadBarrierMetadata
+{
+    public static T SkipsReadBarrier<T>(this T endpoints)
+        where T : IEndpointConventionBuilder => endpoints.WithMetadata(new SkipsReadBarrier());
+
+    public static T OnlyReads<T>(this T endpoints)
+        where T : IEndpointConventionBuilder => endpoints.WithMetadata(new OnlyReads());
+}

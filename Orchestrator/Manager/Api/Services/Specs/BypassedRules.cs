@@ -1,0 +1,46 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+/// <summary>Warns about a new route whose requests bypass an existing route's login or allow-list. Pure.</summary>
+internal static class BypassedRules
+{
+    private static readonly (string Name, ServiceOption[] Options)[] Rules =
+    [
+        ("login", [GatewayOptions.BasicAuth, RouteOptions.ForwardAuth]),
+        ("allow-list", [GatewayOptions.AllowedClients]),
+    ];
+
+    /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
+    public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
+    {
+        var index = RouteIndex.Of(state);
+        foreach (var route in GatewayOptions.Domains.Of(spec))
+        {
+            var (name, owner) = RouteTakeovers.Matching(route)
+                .Select(match => (match, index.OwnerOf(RouteTakeovers.HostOf(match), RouteTakeovers.PathOf(match))))
+                .FirstOrDefault(pair => pair.Item2 is not null);
+            if (owner is null || owner.Namespace != state.Scope || IsAuthServerOf(owner.Spec, spec))
+                continue;
+            var host = RouteTakeovers.HostOf(name);
+            if (owner.Spec.Name == spec.Name && host == route.Host)
+                continue; // the service's own options still apply; a separate warning covers their removal
+            var paths = RouteOptions.Scoped.Of(owner.Spec).Select(item => item.Path)
+                .Where(path => ScopedOptions.IsUnder(path, route.Path)).Prepend(route.Path).ToList();
+            foreach (var (rule, options) in Rules)
+                if (paths.Find(path => Has(owner.Spec, host, path, options) && !Has(spec, route.Host, path, options))
+                    is { } open)
+                    yield return $"the new route {GatewayOptions.NameOf(route)} of {spec.Name} has no {rule}: requests "
+                        + $"for {route.Host}{open} no longer pass that of {host}{open} of {owner.Spec.Name}";
+        }
+    }
+
+    /// <summary>The paths of an authentication server must be reachable without a login.</summary>
+    private static bool IsAuthServerOf(ServiceSpec user, ServiceSpec spec) =>
+        GatewayOptions.AuthAddressesOf(user.Labels).Any(address => address.Name == spec.Name);
+
+    private static bool Has(ServiceSpec spec, string host, string path, ServiceOption[] options) =>
+        options.Any(option => ScopedOptions.LabelsAt(spec, host, path).ContainsKey(option.Label));
+}

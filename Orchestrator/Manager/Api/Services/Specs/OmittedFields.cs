@@ -1,0 +1,72 @@
+using System.Text.Json;
+using Orchestrator.Contracts;
+
+namespace Orchestrator.Manager.Api.Services.Specs;
+
+/// <summary>
+/// Restores the parts of a spec that Docker's clients do not know, and therefore omit from every update: the pod, the
+/// address and range of a host port, and the pinning of a secret or config.
+/// </summary>
+internal static class OmittedFields
+{
+    /// <summary>Restores the omitted fields of ports and files that are otherwise unchanged.</summary>
+    public static void Restore(ServiceSpecDto sent, ServiceSpec stored)
+    {
+        RestorePorts(sent, stored);
+        var (container, known) = (sent.TaskTemplate?.ContainerSpec, stored.Template.Container);
+        RestorePins(container?.Secrets, known.Secrets);
+        RestorePins(container?.Configs, known.Configs);
+        RestorePrivileges(container?.Privileges, known);
+        RestorePod(sent.TaskTemplate, stored.Template);
+    }
+
+    /// <summary>A client removes the pod by sending an empty one.</summary>
+    private static void RestorePod(TaskSpecDto? sent, TaskTemplate stored)
+    {
+        if (sent is null)
+            return;
+        foreach (var member in (sent.Pod?.Containers ?? []).OfType<PodContainerDto>())
+            if (stored.PodContainer(member.Name)?.Container is { } known)
+            {
+                RestorePins(member.ContainerSpec?.Secrets, known.Secrets);
+                RestorePins(member.ContainerSpec?.Configs, known.Configs);
+            }
+
+        sent.Pod ??= PodMapper.Write(stored.Pod);
+    }
+
+    /// <summary>Clients before API 1.44 send only CredentialSpec and SELinuxContext, even if they are null.</summary>
+    private static void RestorePrivileges(PrivilegesDto? sent, ContainerSpec stored)
+    {
+        if (sent is not { CredentialSpec.ValueKind: JsonValueKind.Null, NoNewPrivileges: null }
+            || PrivilegesMapper.Write(stored) is not { } known)
+            return;
+        sent.NoNewPrivileges = known.NoNewPrivileges;
+        sent.Seccomp ??= known.Seccomp;
+        sent.AppArmor ??= known.AppArmor;
+    }
+
+    private static void RestorePorts(ServiceSpecDto sent, ServiceSpec stored)
+    {
+        var known = (stored.Endpoint?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)
+            .Select(ServiceSpecMapper.Port).ToList();
+        foreach (var port in (sent.EndpointSpec?.Ports ?? []).OfType<PortConfigDto>())
+            if (known.Find(old => IsSame(old, port)) is { } previous)
+            {
+                known.Remove(previous);
+                port.HostIp ??= previous.HostIp;
+                port.PublishedPortEnd ??= previous.PublishedPortEnd;
+            }
+    }
+
+    private static bool IsSame(PortConfigDto old, PortConfigDto port) =>
+        (old.PublishMode, old.Protocol, old.TargetPort, old.PublishedPort)
+        == (port.PublishMode, port.Protocol ?? old.Protocol, port.TargetPort, port.PublishedPort);
+
+    private static void RestorePins(IReadOnlyList<INamedFile>? sent, ImmutableArray<FileReference> stored)
+    {
+        foreach (var file in (sent ?? []).OfType<INamedFile>().Where(file => file.Follow is null))
+            if (stored.Any(old => old.IsPinned && old.Id.Value == file.Id && old.Target == file.File?.Name))
+                file.Follow = false;
+    }
+}

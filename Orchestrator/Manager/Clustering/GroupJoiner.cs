@@ -1,0 +1,181 @@
+using System.Net;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
+
+namespace Orchestrator.Manager.Clustering;
+
+/// <summary>Joins this member to the Raft group, keeps its address current, and detects its removal.</summary>
+/// <param name="node">must be running, and its host must be listening at the address</param>
+/// <param name="address">this manager's advertised address</param>
+/// <param name="managers">last known addresses of other managers, in addition to those in the membership</param>
+internal sealed partial class GroupJoiner(
+    RaftNode node, GroupClient client, IPEndPoint address, Func<IEnumerable<string>> managers, ILogger logger)
+{
+    /// <summary>The leader contacts a new member at once, and an unreachable one again after a few seconds.</summary>
+    private static readonly TimeSpan ContactTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Longer than an election. A member that has no leader for longer may have been removed.</summary>
+    private static readonly TimeSpan NoLeaderTimeout = TimeSpan.FromSeconds(3);
+
+    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(10));
+
+    private readonly string _address = address.ToString();
+    private readonly MembershipChanges _changes = new(node);
+    private readonly Randomness _random = new();
+    private string _problem = "";
+
+    private enum WaitResult
+    {
+        Met,
+        TimedOut,
+        NodeStopped,
+    }
+
+    /// <summary>For a new manager: completes when it is in the group and the leader has contacted it.</summary>
+    /// <exception cref="GroupException">the member was not admitted; retrying is safe</exception>
+    public async Task JoinAsync(CancellationToken ct)
+    {
+        await RequestJoinAsync(node.Status, ct);
+        if (await WaitAsync(HasContact, ContactTimeout, ct) != WaitResult.Met)
+            throw new GroupException(GroupFailure.NoLeader, "the leader admitted this manager, but sent nothing "
+                + $"within {ContactTimeout.TotalSeconds:0} s: check that all managers can reach {_address}");
+        if (node.Status.IsRemoved)
+            throw new GroupException(GroupFailure.Removed, "this manager was removed while it was joining");
+    }
+
+    /// <summary>
+    /// Runs while this host is a manager. Repeats the join request whenever the member is not in the group at its
+    /// current address, or has no leader. A member that was removed while offline learns that from the response.
+    /// </summary>
+    /// <returns>true: removed permanently, so its directory may be deleted; false: the Raft node has stopped</returns>
+    public async Task<bool> RunUntilRemovedAsync(CancellationToken ct)
+    {
+        for (var failures = 0; ;)
+        {
+            if (await WaitAsync(status => !IsSettled(status), Timeout.InfiniteTimeSpan, ct) == WaitResult.NodeStopped)
+                return false;
+            if (await RecoversAsync(ct))
+                continue;
+            var leader = node.Status.LeaderMember;
+            if (node.Status.IsRemoved || await IsRemovedByLeaderAsync(leader, ct))
+            {
+                LogRemoved(node.Status.Self);
+                return true;
+            }
+            failures = IsSettled(node.Status) ? 0 : failures + 1;
+            if (failures > 0 && WaitResult.NodeStopped == await WaitAsync(
+                status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct))
+                return false;
+        }
+    }
+
+    /// <summary>A member that has the right address but no leader waits for the election to finish.</summary>
+    private async Task<bool> RecoversAsync(CancellationToken ct) =>
+        IsRegistered(node.Status)
+        && await WaitAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == WaitResult.Met
+        && IsSettled(node.Status);
+
+    /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>
+    private bool HasContact(MemberStatus status) => IsRegistered(status) || !status.Leader.IsNone || status.IsRemoved;
+
+    private bool IsDone(MemberStatus status) => IsSettled(status) || status.IsRemoved;
+
+    private bool IsRegistered(MemberStatus status) => status.Membership.Find(status.Self)?.Address == _address;
+
+    private bool IsSettled(MemberStatus status) =>
+        IsRegistered(status) && !status.Leader.IsNone && !status.IsRemoved;
+
+    /// <summary>Also true if the same leader has another address.</summary>
+    private static bool HasOtherLeader(MemberStatus status, Member? leader) =>
+        status.LeaderMember is { } current && current != leader;
+
+    /// <summary>A new leader cancels the request, which may be waiting for addresses that no longer exist.</summary>
+    private async Task<bool> IsRemovedByLeaderAsync(Member? leader, CancellationToken ct)
+    {
+        using var outdated = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var watching = WatchAsync();
+        try
+        {
+            return await IsRefusedAsync(outdated.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return false;
+        }
+        finally
+        {
+            await outdated.CancelAsync();
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task WatchAsync()
+        {
+            await WaitAsync(status => HasOtherLeader(status, leader), Timeout.InfiniteTimeSpan, outdated.Token);
+            await outdated.CancelAsync();
+        }
+    }
+
+    private async Task<bool> IsRefusedAsync(CancellationToken ct)
+    {
+        try
+        {
+            await RequestJoinAsync(node.Status, ct);
+            _problem = "";
+            return false;
+        }
+        catch (GroupException e) when (e.Failure == GroupFailure.Removed)
+        {
+            return true;
+        }
+        catch (Exception e) when (e is GroupException or MembershipException or ProposalException)
+        {
+            if (e.Message != _problem)
+                LogNotIn(e.Message);
+            _problem = e.Message;
+            return false;
+        }
+    }
+
+    /// <summary>The leader changes its own address directly.</summary>
+    private Task RequestJoinAsync(MemberStatus status, CancellationToken ct) => status.Role == RaftRole.Leader
+        ? _changes.ChangeAddressAsync(status.Self, _address, ct)
+        : client.JoinAsync(Others(status), new RaftJoinRequest
+        {
+            MemberId = status.Self.Value,
+            Incarnation = status.Membership.Incarnation,
+            Address = _address,
+            Format = status.Format,
+        }, ct);
+
+    private IEnumerable<string> Others(MemberStatus status) => status.Membership.Members
+        .Where(member => member.Id != status.Self)
+        .OrderByDescending(member => member.Id == status.Leader)
+        .Select(member => member.Address)
+        .Concat(managers())
+        .Where(other => other.Length > 0 && other != _address)
+        .Distinct(StringComparer.Ordinal);
+
+    private async Task<WaitResult> WaitAsync(Func<MemberStatus, bool> condition, TimeSpan limit, CancellationToken ct)
+    {
+        using var timer = new CancellationTokenSource(limit, node.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        try
+        {
+            await foreach (var status in node.WatchAsync(either.Token))
+                if (condition(status))
+                    return WaitResult.Met;
+            return WaitResult.NodeStopped;
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return WaitResult.TimedOut;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Warning, "This manager (member {Member}) was permanently removed from the Raft group")]
+    private partial void LogRemoved(MemberId member);
+
+    [LoggerMessage(LogLevel.Warning, "This manager could not join the Raft group, retrying: {Why}")]
+    private partial void LogNotIn(string why);
+}

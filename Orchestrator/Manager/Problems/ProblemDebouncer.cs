@@ -1,0 +1,81 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Problems;
+
+/// <summary>
+/// Debounces problems: stores one after it has lasted for the open delay, and deletes it after it has been absent for
+/// the resolve delay. The timestamps are only in memory, so a new leader starts the delays again.
+/// </summary>
+internal sealed class ProblemDebouncer
+{
+    /// <summary>Longer than the restart of a task or a daemon, or a quick reboot.</summary>
+    public static readonly TimeSpan OpenDelay = TimeSpan.FromSeconds(45);
+
+    /// <summary>A problem that recurs within this time stays open, as between the runs of a crashing task.</summary>
+    public static readonly TimeSpan ResolveDelay = TimeSpan.FromSeconds(15);
+
+    private const int MaxChanges = 100;
+    private const int MaxTextLength = 600;
+
+    private readonly Dictionary<string, Observation> _observed = new(StringComparer.Ordinal);
+
+    /// <returns>the changes to the stored problems, and when the next delay ends</returns>
+    public (ImmutableArray<Change> Changes, DateTimeOffset? Due) Decide(
+        StateSnapshot state, ImmutableArray<Problem> problems, DateTimeOffset now)
+    {
+        var stored = state.All(StoredKinds.Problems);
+        var (changes, delays) = (new List<Change>(), new List<DateTimeOffset>());
+        foreach (var problem in problems)
+        {
+            var open = stored.GetValueOrDefault(problem.Id);
+            var isNew = open is null || (problem.IsCritical && !open.IsCritical);
+            var since = isNew ? _observed.GetValueOrDefault(problem.Id)?.NewSince ?? now : (DateTimeOffset?)null;
+            _observed[problem.Id] = new Observation(since, AbsentSince: null);
+            if (since is null)
+                continue;
+            var due = since.Value + (problem.MayBeTransient ? OpenDelay : TimeSpan.Zero);
+            if (due > now)
+                delays.Add(due);
+            else if (open is null)
+                changes.Add(Change.Create(RowOf(problem, ObjectMeta.New(now))));
+            else
+                changes.Add(Change.Update(RowOf(problem, open.Meta.Touched(now))));
+        }
+        foreach (var id in _observed.Keys.Union(stored.Keys).Except(problems.Select(problem => problem.Id)).ToList())
+        {
+            var observation = _observed.GetValueOrDefault(id) ?? new Observation(null, null);
+            var absentSince = observation.AbsentSince ?? now;
+            _observed[id] = observation with { AbsentSince = absentSince };
+            if (absentSince + ResolveDelay > now)
+                delays.Add(absentSince + ResolveDelay);
+            else if (stored.GetValueOrDefault(id) is { } resolved)
+                changes.Add(Change.Delete(resolved));
+            else
+                _observed.Remove(id);
+        }
+        return ([.. changes.Take(MaxChanges)], delays.Count > 0 ? delays.Min() : null);
+    }
+
+    public static ImmutableSortedDictionary<string, string> AttributesOf(Problem problem)
+    {
+        (string Name, string? Value)[] attributes =
+        [
+            ("name", problem.Finding.Summary), ("kind", problem.KindName),
+            ("severity", problem.SeverityName),
+            (ProblemEvents.Cause, problem.Finding.Detail), (ProblemEvents.Fix, problem.Finding.Fix.Replace("\n", "; ")),
+            ("service", problem.Service?.Spec.Name), ("node", problem.Node?.Description.Hostname),
+            (ClusterEvent.NamespaceAttribute, problem.Namespace),
+        ];
+        return StringMap.Empty.AddRange(attributes.Where(pair => pair.Value is { Length: > 0 }).Select(pair =>
+            KeyValuePair.Create(
+                pair.Name, pair.Value!.Length > MaxTextLength ? pair.Value[..MaxTextLength] + "…" : pair.Value)));
+    }
+
+    private static OpenProblem RowOf(Problem problem, ObjectMeta meta) => new()
+    {
+        Id = problem.Id, Meta = meta, IsCritical = problem.IsCritical, Attributes = AttributesOf(problem),
+    };
+
+    /// <param name="NewSince">since when the problem has been new, or newly critical</param>
+    private sealed record Observation(DateTimeOffset? NewSince, DateTimeOffset? AbsentSince);
+}

@@ -1,0 +1,193 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Sessions.Networks;
+using Orchestrator.Manager.Sessions.Secrets;
+using Orchestrator.Manager.Sessions.Volumes;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>Watches the state for one session: keeps the stored node and the agent's assignments up to date.</summary>
+internal sealed class SessionWatcher(NodeSession session, SessionsContext context, string address)
+{
+    private const int MaxDescriptionBytes = 256 * 1024;
+    private const int MaxTlsBytes = 2048;
+
+    private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly TaskCompletionSource _hello = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SessionTokens _tokens = new(session.Node, context.Dispatch.ApiHosts);
+    private readonly SessionPlugins _plugins = new();
+    private readonly SessionVolumes _volumes = new(session.Node);
+    private NodeDescription _description = new();
+    private SessionFiles _files = new([]);
+    private AssignmentView _view = AssignmentView.Empty;
+    private ulong _setNumber;
+
+    /// <summary>The inputs of the last write of the node, including the stored node from before that write.</summary>
+    private (Node? Row, NodeDescription? Description, int Level) _written;
+
+    /// <summary>The settings that were sent last.</summary>
+    public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
+
+    public bool HasHello => _hello.Task.IsCompleted;
+
+    private NodeDescription Description => Volatile.Read(ref _description);
+
+    private bool Supports(AgentAbilities ability) => Description.Abilities.HasFlag(ability);
+
+    /// <exception cref="InvalidDataException">its description is too large</exception>
+    public void OnHello(AgentHello hello)
+    {
+        if (!HasHello)
+            _files = new SessionFiles(hello.Files);
+        if (hello.Tls is { } tls && RecordSerializer.Serialize(tls).Length > MaxTlsBytes)
+            throw new InvalidDataException($"the node's certificate fingerprints have more than {MaxTlsBytes} bytes");
+        session.Hello = hello;
+        OnDescription(hello.Description);
+    }
+
+    /// <exception cref="InvalidDataException">the description is too large to store</exception>
+    public void OnDescription(NodeDescription reported)
+    {
+        if (RecordSerializer.Serialize(reported).Length > MaxDescriptionBytes)
+            throw new InvalidDataException($"the node's description has more than {MaxDescriptionBytes} bytes");
+        Volatile.Write(ref _description, reported);
+        _hello.TrySetResult();
+        session.Wake();
+    }
+
+    /// <summary>Returns when the node was removed and its last message is queued.</summary>
+    public async Task RunAsync(CancellationToken ct)
+    {
+        if (await context.IsRemovedAsync(session.Node, ct))
+        {
+            await SendRemovedAsync(ct);
+            return;
+        }
+        await WaitForHelloAsync(ct);
+        await using var secrets = new SessionSecrets(session.Node, context.Secrets, session.Wake);
+        while (!await context.IsRemovedAsync(session.Node, ct))
+        {
+            await WriteNodeAsync(ct);
+            await SendSettingsAsync(ct);
+            await SendStateAsync(context.Table, secrets, ct);
+            await using var renewal = _tokens.WakeAtRenewal(context.Dispatch.Time, session.Wake);
+            await session.WaitForWakeAsync(ct);
+        }
+        await SendRemovedAsync(ct);
+    }
+
+    /// <summary>A separate method, so that a waiting session does not keep an old state in memory.</summary>
+    /// <param name="table">the source of all messages, so that a node knows the networks of its tasks</param>
+    private async Task SendStateAsync(RouteTable table, SessionSecrets secrets, CancellationToken ct)
+    {
+        var state = table.State;
+        // A table in which the node is still down has no routes to its tasks. The next table follows shortly.
+        if (state.Node(session.Node) is { IsDown: true })
+            return;
+        await SendNetworksAsync(table, ct);
+        // Version 0.1 cannot parse this message, and gets no task that needs files.
+        if (Supports(AgentAbilities.TaskFiles))
+            foreach (var files in _files.Next(state, session.Node, Supports(AgentAbilities.SecretDrivers)))
+                await SendAsync(files, ct);
+        if (Supports(AgentAbilities.Teams) && _tokens.Next(state, context.Dispatch.Now) is { } tokens)
+            await SendAsync(tokens, ct);
+        await SendAssignmentsAsync(state, ct);
+        if (Supports(AgentAbilities.SecretDrivers))
+            foreach (var provided in secrets.Next(state))
+                await SendAsync(provided, ct);
+        if (_volumes.Next(state, Description) is { } volumes)
+            await SendAsync(volumes, ct);
+        if (_plugins.Next(state, Description.Abilities) is { } plugins)
+            await SendAsync(plugins, ct);
+    }
+
+    private async Task WaitForHelloAsync(CancellationToken ct)
+    {
+        try
+        {
+            await _hello.Task.WaitAsync(HelloTimeout, context.Dispatch.Time, ct);
+        }
+        catch (TimeoutException)
+        {
+            throw new TimeoutException(
+                $"the agent did not send its hello message within {HelloTimeout.TotalSeconds:0} s");
+        }
+    }
+
+    // A node with a session and heartbeats is ready, even if it was marked suspect or down before.
+    private async Task WriteNodeAsync(CancellationToken ct)
+    {
+        var (state, description) = (context.State, Description);
+        var row = state.Node(session.Node);
+        var needsNumber = row is { Number: 0 } && description.Networking is not null && state.Level >= Formats.Networks;
+        // Most wake-ups do not concern the stored node.
+        var isUnchanged = ReferenceEquals(row, _written.Row) && ReferenceEquals(description, _written.Description)
+            && state.Level == _written.Level;
+        if (!needsNumber && isUnchanged)
+            return;
+        if (row is { Status.State: NodeState.Unknown } && context.IsOverdue(session.Node))
+            return;
+        await (needsNumber
+            ? context.Nodes.ChangeSerialAsync(session.Node, Connected, ct)
+            : context.Nodes.ChangeAsync(session.Node, Connected, ct));
+        _written = (row, description, state.Level);
+
+        Node? Connected(Node node)
+        {
+            var next = NodeChanges.Connected(node, description, AddressOf(node), context.Dispatch.Now, context.State);
+            var tls = state.Level >= Formats.Teams ? session.Hello?.Tls : null;
+            var isSame = tls is null || node.Tls is null ? tls == node.Tls : Canonical.Same(tls, node.Tls);
+            return isSame ? next : (next ?? node) with { Tls = tls };
+        }
+    }
+
+    /// <summary>A manager's own agent connects over loopback, so the manager's address is used instead.</summary>
+    private string AddressOf(Node node) =>
+        System.Net.IPAddress.TryParse(address, out var ip) && System.Net.IPAddress.IsLoopback(ip)
+            && System.Net.IPEndPoint.TryParse(node.ManagerAddress, out var manager)
+                ? manager.Address.ToString()
+                : address;
+
+    private async Task SendSettingsAsync(CancellationToken ct)
+    {
+        var settings = context.SettingsOf(session.Node);
+        if (Canonical.Same(settings, Settings))
+            return;
+        Settings = settings;
+        await SendAsync(settings, ct);
+    }
+
+    /// <summary>Version 0.1 reports no network support, and could not parse the message.</summary>
+    private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
+    {
+        if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)
+            return;
+        if (session.Networks.Next(table, self, Supports(AgentAbilities.Gateway)) is { } set)
+            await SendAsync(set, ct);
+        else
+            context.Held.Acknowledge(session.Node, session.Networks.AppliedVersion);
+    }
+
+    private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
+    {
+        var delta = AssignmentDiff.Between(
+            _view, state, session.Node, context.Held.Has, lacksTeams: !Supports(AgentAbilities.Teams),
+            lacksPods: !Supports(AgentAbilities.Pods), lacksDrivers: !Supports(AgentAbilities.SecretDrivers));
+        _view = delta.Next;
+        if (delta.ToSet(_setNumber) is not { } set)
+            return;
+        await SendAsync(set, ct);
+        _setNumber = set.Number;
+    }
+
+    private async Task SendRemovedAsync(CancellationToken ct)
+    {
+        await SendAsync(new NodeRemoved(), ct);
+        session.Outbound.Writer.Complete();
+    }
+
+    private ValueTask SendAsync(ManagerMessage message, CancellationToken ct) =>
+        session.Outbound.Writer.WriteAsync(message, ct);
+}

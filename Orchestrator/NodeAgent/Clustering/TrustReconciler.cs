@@ -1,0 +1,170 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.Core.Security;
+using Orchestrator.Core.Transport;
+using Orchestrator.NodeAgent.Sessions;
+
+namespace Orchestrator.NodeAgent.Clustering;
+
+/// <summary>Reconciles the node's trusted CAs with the leader's settings, and catches up on missed rotations.</summary>
+/// <param name="replaced">called after the node's identity was replaced</param>
+/// <param name="issuerChanged">called when <see cref="AcceptsIssuerOf"/> may give another result</param>
+internal sealed partial class TrustReconciler(
+    AgentContext agent, ManagerRoster roster, Action replaced, Action issuerChanged)
+{
+    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(30));
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Joining.TrustKeeper");
+    private readonly JoinClient _client = new(agent.Clock);
+    private readonly Signal _settingsChanged = new(agent.Clock);
+    private readonly Signal _mayHaveMissedRotation = new(agent.Clock);
+    private readonly Lock _replacing = new();
+    private volatile TrustSettings? _desired;
+    private volatile string _issuer = "";
+    private int _failedCatchUps;
+
+    /// <summary>Applies the settings of a live session. Stored settings may name a CA that was replaced.</summary>
+    public void SetDesired(TrustSettings? settings)
+    {
+        _desired = settings;
+        Volatile.Write(ref _failedCatchUps, 0);
+        _settingsChanged.Set();
+    }
+
+    /// <summary>
+    /// A session failed. A manager that rejects this node's certificate only closes the connection, so during a
+    /// rotation any broken connection is a reason to check.
+    /// </summary>
+    public void SessionFailed(Exception error)
+    {
+        var problem = PeerException.FindIn(error)?.Problem;
+        var isRotating = agent.Identity.Current.Roots.Length > 1;
+        var isBrokenConnection = error is not SessionException && problem != PeerProblem.Unreachable;
+        if (problem == PeerProblem.WrongCluster || (isRotating && isBrokenConnection))
+            _mayHaveMissedRotation.Set();
+    }
+
+    public bool AcceptsIssuerOf(NodeIdentity identity) => HasIssuer(identity, _issuer);
+
+    /// <summary>Stores and uses the next identity, unless the one that it was derived from is outdated.</summary>
+    /// <exception cref="IOException">it cannot be stored</exception>
+    public bool TryReplace(NodeIdentity from, NodeIdentity next)
+    {
+        lock (_replacing)
+        {
+            if (agent.Identity.Current != from)
+            {
+                next.Dispose();
+                return false;
+            }
+            agent.Options.SaveIdentity(next);
+            agent.Identity.Replace(next);
+        }
+        replaced();
+        return true;
+    }
+
+    /// <summary>Applies each change of the trust settings, until cancelled.</summary>
+    public async Task ReconcileAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await _settingsChanged.WaitAsync(ct);
+            if (_desired is { } desired && !IsApplied(desired))
+                await Task.Delay(desired.Spread * agent.Chance.Next(), agent.Clock, ct);
+            for (var failures = 1; !TryApply(); failures++)
+                await Task.Delay(Retry.Delay(failures, agent.Chance.Next()), agent.Clock, ct);
+        }
+    }
+
+    /// <summary>After a suspicious session failure, checks the managers for a missed rotation.</summary>
+    public async Task CatchUpAsync(CancellationToken ct)
+    {
+        while (true)
+        {
+            await _mayHaveMissedRotation.WaitAsync(ct);
+            foreach (var manager in roster.Known)
+                if (await TryCatchUpAsync(manager, LogLevel.Warning, ct))
+                    break;
+            var pause = Retry.Delay(Interlocked.Increment(ref _failedCatchUps), agent.Chance.Next());
+            await Task.Delay(pause, agent.Clock, ct);
+        }
+    }
+
+    private bool IsApplied(TrustSettings desired)
+    {
+        var identity = agent.Identity.Current;
+        return HasRoots(identity, desired) && HasIssuer(identity, desired.Issuer);
+    }
+
+    private static bool HasIssuer(NodeIdentity identity, string issuer) =>
+        issuer.Length == 0 || issuer == identity.Tls.Issuer;
+
+    /// <summary>The issuer of the node's own certificate stays trusted until that certificate is replaced.</summary>
+    private static bool HasRoots(NodeIdentity identity, TrustSettings desired) =>
+        identity.RootPems.ToHashSet(StringComparer.Ordinal).SetEquals(desired.Roots.Add(identity.CaPem));
+
+    private bool TryApply()
+    {
+        var (identity, desired) = (agent.Identity.Current, _desired);
+        if (desired is not null && !IsApplied(desired) && !agent.Options.MayTrust(desired.Roots))
+            return false;
+        try
+        {
+            if (desired is not null && !HasRoots(identity, desired))
+            {
+                if (!TryReplace(identity, identity.With(identity.CertificatePem, desired.Roots.Add(identity.CaPem))))
+                    return false;
+                LogRootsChanged(agent.Identity.Current.Roots.Length);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            LogApplyFailed(e.Message);
+            return false;
+        }
+        if (_issuer != (desired?.Issuer ?? ""))
+        {
+            _issuer = desired?.Issuer ?? "";
+            issuerChanged();
+        }
+        return true;
+    }
+
+    /// <summary>Applies missed CA rotations, if that manager proves them with a CA that this node trusts.</summary>
+    /// <param name="refusal">the level at which a refusal is logged</param>
+    public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusal, CancellationToken ct)
+    {
+        var identity = agent.Identity.Current;
+        try
+        {
+            if (CaCatchUp.Apply(identity, await _client.CatchUpAsync(manager, identity, ct)) is not { } next)
+                return false;
+            (_desired, _issuer) = (null, ""); // they are from before the rotation
+            if (!TryReplace(identity, next))
+                return false;
+            LogCaughtUp(manager);
+            return true;
+        }
+        catch (Exception e) when (e is JoinException or InvalidDataException or IOException
+            or UnauthorizedAccessException)
+        {
+            var isExpected = e is JoinException { Failure: not JoinFailure.WrongToken };
+            LogNotCaughtUp(isExpected ? LogLevel.Debug : refusal, manager, e.Message);
+            return false;
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "CA rotation: the number of trusted CAs is now {Count}")]
+    private partial void LogRootsChanged(int count);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot follow the CA rotation, retrying: {Error}")]
+    private partial void LogApplyFailed(string error);
+
+    [LoggerMessage(Level = LogLevel.Information,
+        Message = "this node missed a CA rotation, and has caught up through the manager at {Manager}")]
+    private partial void LogCaughtUp(string manager);
+
+    [LoggerMessage(Message = "cannot get the cluster's current CA from the manager at {Manager}: {Error}")]
+    private partial void LogNotCaughtUp(LogLevel level, string manager, string error);
+}

@@ -1,0 +1,170 @@
+using System.Net;
+using Microsoft.Extensions.Primitives;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
+using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
+
+namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
+
+/// <summary>The headers that an authentication service has added to a request that it approved.</summary>
+/// <param name="Cookies">cookies for the response, such as a renewed session</param>
+internal sealed record Approval(ImmutableArray<GatewayHeader> Headers, StringValues Cookies);
+
+/// <summary>
+/// Forward authentication: a request passes only if a task of another service responds with 2xx. While that service has
+/// no ready task, the request may be held (queued).
+/// </summary>
+internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId, Upstream> upstreams)
+{
+    private const int MaxAttempts = 3;
+    private const int MaxBodyBytes = 1024 * 1024;
+    private const string SetCookie = "Set-Cookie";
+
+    private static readonly TimeSpan AuthTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>These headers could misdescribe the request, or make the response conditional.</summary>
+    private static readonly string[] WithheldPrefixes =
+        ["X-Forwarded-", "X-Original-", "Forwarded", "X-Real-IP", "Host", "If-", "Range", "Sec-WebSocket-"];
+
+    private readonly Uri _url = new(auth.Url);
+    private readonly Upstream? _server = auth.Server is null ? null : upstreams.GetValueOrDefault(auth.Server.Service);
+
+    /// <returns>null if the request is to be forwarded</returns>
+    public async Task<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests held)
+    {
+        var reply = await SendAsync(exchange);
+        if (reply == LocalReply.NoTask && _server?.Service.Http.Hold is { } policy)
+        {
+            if (RequestHold.TryBegin(exchange, _server, held, policy) is not { } hold)
+                return LocalReply.TooManyHeld;
+            try
+            {
+                while (reply == LocalReply.NoTask)
+                {
+                    if (await hold.WaitAsync(now => Choose([], now), wasRefused: true) is null)
+                        return hold.Refusal;
+                    reply = await SendAsync(exchange);
+                }
+            }
+            finally
+            {
+                hold.Release();
+            }
+        }
+        return reply == LocalReply.NoTask ? LocalReply.AuthUnavailable : reply;
+    }
+
+    /// <returns><see cref="LocalReply.NoTask"/> if no task has received the request</returns>
+    private async Task<LocalReply?> SendAsync(Exchange exchange)
+    {
+        var aborted = exchange.Http.RequestAborted;
+        using var limit = new CancellationTokenSource(AuthTimeout, exchange.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, limit.Token);
+        ForwardingHeaders.RemoveForged(exchange);
+        List<Backend> tried = [];
+        while (tried.Count < MaxAttempts && Choose(tried, exchange.Time.GetTimestamp()) is { } backend)
+        {
+            tried.Add(backend);
+            using var request = RequestFor(exchange, backend);
+            try
+            {
+                if (backend.Enter() is not { } client)
+                    continue;
+                using var response = await client.SendAsync(request, linked.Token);
+                await response.Content.LoadIntoBufferAsync(MaxBodyBytes, linked.Token);
+                if ((int)response.StatusCode is < 200 or >= 500)
+                    return LocalReply.AuthUnavailable;
+                backend.Breaker.RecordSuccess();
+                return Decide(exchange, response, await response.Content.ReadAsByteArrayAsync(linked.Token));
+            }
+            catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException
+                or ObjectDisposedException)
+            {
+                // A request that was sent may have crashed the task, so no other task receives it.
+                if (SentRequests.Contains(request)
+                    || e is not (HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                        or ObjectDisposedException))
+                    return aborted.IsCancellationRequested ? LocalReply.ClientClosed : LocalReply.AuthUnavailable;
+                _server!.Pool.RecordFailure(
+                    backend, _server.Service.Http.Policy, isUnreachable: true, exchange.Time.GetTimestamp());
+            }
+            finally
+            {
+                backend.Leave();
+            }
+        }
+        return LocalReply.NoTask;
+    }
+
+    /// <summary>Normalized as for route matching, so that no spelling bypasses the rules for the host.</summary>
+    private static string AuthorityOf(Exchange exchange)
+    {
+        var host = exchange.Http.Request.Headers.Host.ToString().ToLowerInvariant();
+        var colon = host.IndexOf(':', StringComparison.Ordinal);
+        return $"{HostTable<PathTable>.NameOf(host)}{(colon < 0 ? "" : host[colon..])}";
+    }
+
+    private static string SchemeOf(Exchange exchange) => exchange.IsHttps ? "https" : "http";
+
+    private static StringValues ValuesOf(HttpResponseMessage response, string name) =>
+        response.Headers.NonValidated.TryGetValues(name, out var values) ? new([.. values]) : default;
+
+    private static bool IsForwarded(string name) => RouteOptions.IsRequestHeader(name) && !WithheldPrefixes.Any(
+        prefix => ReservedHeaders.Normalize(name).StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+
+    private Backend? Choose(List<Backend> tried, long now)
+    {
+        var backend = _server?.Pool.Choose(new BackendQuery { Tried = tried, Now = now }, evenEjected: true);
+        backend?.Breaker.OnChosen(now);
+        return backend;
+    }
+
+    private HttpRequestMessage RequestFor(Exchange exchange, Backend backend)
+    {
+        var task = new IPEndPoint(IPAddress.Parse(backend.Spec.Address), auth.Server!.Port);
+        var request = new HttpRequestMessage(HttpMethod.Get, $"{_url.Scheme}://{task}{_url.PathAndQuery}");
+        var (original, scheme, authority) = (exchange.Http.Request, SchemeOf(exchange), AuthorityOf(exchange));
+        foreach (var (name, values) in original.Headers)
+            if (IsForwarded(name))
+                request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values);
+        Add("Host", _url.Authority.Replace('_', '-')); // Django and Tomcat reject the underscore of STACK_SERVICE
+        Add(ForwardingHeaders.For, exchange.Client.Text);
+        Add(ForwardingHeaders.Proto, scheme);
+        Add("X-Forwarded-Method", original.Method);
+        Add("X-Forwarded-Host", authority);
+        Add("X-Forwarded-Uri", exchange.Target);
+
+        // Endpoints that were written for nginx read these headers.
+        Add("X-Real-IP", exchange.Client.Text);
+        Add("X-Original-Method", original.Method);
+        Add("X-Original-URL", $"{scheme}://{authority}{exchange.Target}");
+        return request;
+
+        void Add(string name, string value) => request.Headers.TryAddWithoutValidation(name, value);
+    }
+
+    private LocalReply? Decide(Exchange exchange, HttpResponseMessage response, byte[] body)
+    {
+        var cookies = ValuesOf(response, SetCookie);
+        if (response.IsSuccessStatusCode)
+        {
+            var identity = auth.Headers.Select(
+                name => new GatewayHeader { Name = name, Value = ValuesOf(response, name).ToString() });
+            exchange.Approval = new Approval([.. identity], cookies);
+            return null;
+        }
+        if (response.StatusCode == HttpStatusCode.Unauthorized && auth.SignIn.Length > 0)
+        {
+            var location = SignInUrl.Expand(
+                auth.SignIn, exchange.Http.Request.Method, SchemeOf(exchange), AuthorityOf(exchange), exchange.Target);
+            return new LocalReply(302, "") { Relayed = new([("Location", location), (SetCookie, cookies)], []) };
+        }
+        var headers = response.Headers.NonValidated.Where(header => RouteOptions.IsRequestHeader(header.Key))
+            .Concat(response.Content.Headers.NonValidated.Where(header => header.Key != "Content-Length"))
+            .Select(header => (header.Key, new StringValues([.. header.Value])));
+        return new LocalReply((int)response.StatusCode, "refused by the authentication service")
+        {
+            Relayed = new([.. headers], body),
+        };
+    }
+}

@@ -1,0 +1,253 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Serialization;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Gateway;
+
+/// <summary>Reconciles the node's proxy process: runs one while the node needs it, and keeps it configured.</summary>
+/// <param name="router">the path of the network namespace in which the node routes overlay traffic</param>
+internal sealed partial class ProxyReconciler(
+    NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time, ILogger logger)
+    : IDisposable
+{
+    private const int MaxErrorLength = 1000;
+    private const int MaxFailingRoutes = 50;
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The longest wait for a load balancer to stop sending requests.</summary>
+    private static readonly TimeSpan LoadBalancerLimit = TimeSpan.FromSeconds(45);
+
+    private readonly string _directory = settings.ProxyDirectory;
+    private readonly string _configFile = Path.Combine(settings.ProxyDirectory, ProxyFiles.Config);
+    private readonly ProxyLauncher _launcher = new(settings.ProxyDirectory, time);
+    private readonly ProxyControl _control = new(settings.ProxyDirectory, time);
+    private readonly SemaphoreSlim _applyLock = new(1);
+
+    private readonly SocketMatchProbe _socketMatch =
+        new(ct => ProxyRules.ProbeSocketMatchAsync(programs, settings.HasIpv6, ct), time, logger);
+
+    private NetworkIntent? _desired;
+    private ProxyConfig _config = new();
+    private byte[] _bytes = [];
+
+    /// <summary>The configuration in the file and in all proxies; empty if that is unknown.</summary>
+    private byte[] _applied = [];
+    private bool _isRemoved;
+    private int _pid;
+    private volatile MeshRedirect _mesh = MeshRedirect.None;
+    private volatile string _error = "";
+    private volatile bool _isShuttingDown;
+
+    /// <summary>Stays the same object until the router's rules must change or a waiting task may start.</summary>
+    internal MeshRedirect Mesh => _mesh;
+
+    /// <inheritdoc cref="NodeNetworking.ProxyError"/>
+    internal string Error => _error;
+
+    /// <summary>A proxy is wanted or still drains, so <see cref="ApplyAsync"/> must be repeated.</summary>
+    internal bool IsActive => _error.Length > 0 || Directory.Exists(_directory);
+
+    /// <summary>The proxies' process ids; empty unless a service holds (queues) requests that find no task.</summary>
+    internal ImmutableArray<int> QueueingProxies { get; private set; } = [];
+
+    /// <inheritdoc cref="NodeNetworking.FailingRoutes"/>
+    internal ImmutableArray<string> FailingRoutes { get; private set; } = [];
+
+    /// <summary>Whether the node is connected to the leader. Set it before <see cref="ApplyAsync"/>.</summary>
+    internal bool IsConnected { get; set; }
+
+    private NodeContact Contact
+    {
+        get
+        {
+            if (_isShuttingDown)
+                return NodeContact.ShuttingDown;
+            return IsConnected ? NodeContact.Connected : NodeContact.NoManager;
+        }
+    }
+
+    /// <summary>Fails the health path from now on, and waits until load balancers have noticed.</summary>
+    internal async Task LeaveLoadBalancersAsync(CancellationToken ct)
+    {
+        _isShuttingDown = true;
+        for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < LoadBalancerLimit;)
+        {
+            if (!Directory.Exists(_directory)
+                || !(await SendAsync(new ProxyRequest(), ct)).Any(report => report.AwaitsLoadBalancer))
+                return;
+            await Task.Delay(RetryPause, time, ct);
+        }
+    }
+
+    /// <summary>Adopts the mesh of the proxies that outlived the previous daemon, so that its rules stay.</summary>
+    internal async Task AdoptAsync(CancellationToken ct)
+    {
+        try
+        {
+            _config = RecordSerializer.Deserialize<ProxyConfig>(await File.ReadAllBytesAsync(_configFile, ct));
+
+            // The previous daemon may have exited before it sent the file, so new tasks wait for a configuration.
+            if (_launcher.IsWanted)
+                await RedirectAsync(_config with { Callers = [] }, ct);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            // The rules return with the first configuration.
+        }
+    }
+
+    /// <summary>
+    /// When it returns, every proxy has applied the configuration or was killed. Failures go to <see cref="Error"/>.
+    /// </summary>
+    /// <param name="desired">the desired state, whose routes are already in the kernel</param>
+    internal async Task ApplyAsync(NetworkIntent desired, CancellationToken ct)
+    {
+        using var permit = await _applyLock.AcquireAsync(ct);
+        try
+        {
+            if (!_isRemoved)
+                Report(await ReconcileAsync(desired, ct));
+            QueueingProxies = _config.Services.Any(row => row.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
+        }
+        catch (Exception e) when (!ct.IsCancellationRequested)
+        {
+            Report($"cannot configure the proxy: {e.Message}");
+            if (!_mesh.HasFailed)
+                _mesh = _mesh with { HasFailed = true };
+        }
+    }
+
+    /// <summary>The node leaves its cluster: kills all proxies and removes their files.</summary>
+    internal async Task RemoveAsync(CancellationToken ct)
+    {
+        using var permit = await _applyLock.AcquireAsync(ct);
+        _isRemoved = true;
+        await _launcher.StopAsync(kills: true, ct);
+    }
+
+    public void Dispose() => _applyLock.Dispose();
+
+    /// <returns>the error to report</returns>
+    private async Task<string> ReconcileAsync(NetworkIntent desired, CancellationToken ct)
+    {
+        if (!ReferenceEquals(desired, _desired))
+        {
+            _config = ProxyConfigs.Of(desired, _config);
+            (_desired, _bytes) = (desired, RecordSerializer.Serialize(_config));
+        }
+        if (!ProxyConfigs.NeedsProxy(_config))
+        {
+            (_mesh, _pid, FailingRoutes) = (MeshRedirect.None, 0, []);
+            await _launcher.StopAsync(kills: false, ct);
+            if (Directory.Exists(_directory))
+                await ConfigureAsync(ct);
+            else
+                (_desired, _config) = (null, new ProxyConfig()); // no connection remains for a former mesh port
+            return "";
+        }
+        Directory.CreateDirectory(settings.MemoryDirectory);
+        Directory.CreateDirectory(_directory, OwnerOnly);
+        Directory.CreateDirectory(settings.Directory);
+        var reports = await ConfigureAsync(ct);
+        FailingRoutes =
+        [
+            .. reports.Where(report => !report.IsDraining).SelectMany(report => report.FailingRoutes).Distinct()
+                .Order(StringComparer.Ordinal).Take(MaxFailingRoutes),
+        ];
+        var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
+        if (record.Pid != _pid && record.Pid != 0)
+            LogRunning(logger, record.Pid);
+        _pid = record.Pid;
+        if (record.Pid != 0)
+            await RedirectAsync(_config, ct);
+        else if (!_mesh.HasFailed || !_mesh.Targets.IsEmpty)
+            _mesh = MeshRedirect.None with { HasFailed = true };
+        return record.Error.Length > 0
+            ? record.Error
+            : string.Join("; ", reports.Where(report => !report.IsDraining).SelectMany(report => report.Problems));
+    }
+
+    /// <summary>Without a new configuration, it only checks that the proxies respond.</summary>
+    private async Task<ImmutableArray<ProxyReport>> ConfigureAsync(CancellationToken ct)
+    {
+        if (_applied.AsSpan().SequenceEqual(_bytes) && File.Exists(_configFile))
+            return await SendAsync(new ProxyRequest(), ct);
+        _applied = [];
+        ImmutableArray<ProxyReport> reports;
+        try
+        {
+            // Written first: a starting proxy reads the file after it has opened its socket, so it misses nothing.
+            DurableFile.Replace(_configFile, _bytes);
+        }
+        finally
+        {
+            reports = await SendAsync(new ProxyRequest { Config = _config }, ct);
+        }
+        _applied = _bytes;
+        return reports;
+    }
+
+    private async Task<ImmutableArray<ProxyReport>> SendAsync(ProxyRequest request, CancellationToken ct) =>
+    [
+        .. (await Task.WhenAll(ProxyProcesses.In(_directory).Select(pid => SendOrKillAsync(pid, request, ct))))
+            .OfType<ProxyReport>(),
+    ];
+
+    /// <summary>Tries twice, because the first timeout may come from a pause of this daemon or of the host.</summary>
+    private async Task<ProxyReport?> SendOrKillAsync(int pid, ProxyRequest request, CancellationToken ct)
+    {
+        var reason = "its control socket is closed";
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            try
+            {
+                if (await _control.SendAsync(pid, request with { Contact = Contact }, ct) is { } report)
+                    return report;
+            }
+            catch (Exception e) when (e is NetworkException or InvalidDataException)
+            {
+                reason = e.Message;
+            }
+            await Task.Delay(RetryPause, time, ct);
+            if (!ProxyProcesses.IsRunning(pid, _directory))
+                return null;
+        }
+        LogKilled(logger, pid, reason);
+        DetachedProgram.Kill(pid);
+        for (var start = time.GetTimestamp();
+            ProxyProcesses.IsRunning(pid, _directory) && time.GetElapsedTime(start) < ExitTimeout;)
+            await Task.Delay(RetryPause, time, ct);
+        return null;
+    }
+
+    private async Task RedirectAsync(ProxyConfig config, CancellationToken ct)
+    {
+        var mesh = ProxyConfigs.RedirectOf(config);
+        mesh = mesh with { HasSocketMatch = !mesh.Targets.IsEmpty && await _socketMatch.IsSupportedAsync(ct) };
+        if (_mesh.HasFailed || mesh.HasSocketMatch != _mesh.HasSocketMatch || !mesh.Targets.SetEquals(_mesh.Targets)
+            || !mesh.Callers.SetEquals(_mesh.Callers))
+            _mesh = mesh;
+    }
+
+    private void Report(string error)
+    {
+        error = error.Length > MaxErrorLength ? error[..MaxErrorLength] + " …" : error;
+        if (error.Length > 0 && error != _error)
+            LogFailing(logger, error);
+        _error = error;
+    }
+
+    [LoggerMessage(LogLevel.Information, "The proxy runs as process {Pid}")]
+    private static partial void LogRunning(ILogger logger, int pid);
+
+    [LoggerMessage(LogLevel.Warning, "Killing the unresponsive proxy {Pid}: {Reason}")]
+    private static partial void LogKilled(ILogger logger, int pid, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "Domains or the mesh may not work on this node: {Reason}")]
+    private static partial void LogFailing(ILogger logger, string reason);
+}

@@ -1,0 +1,75 @@
+using System.Threading.Channels;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Tasks;
+
+namespace Orchestrator.NodeAgent.Logs;
+
+/// <summary>Reads the log of one of a task's containers, and follows it through its restarts.</summary>
+internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
+{
+    /// <summary>Polls only while a followed container is not running. A check needs no runtime call.</summary>
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>A runtime ends the log of an unstarted container at once, and init containers can take long.</summary>
+    public async Task WaitForMainAsync(TaskId task, CancellationToken ct)
+    {
+        while (runners.Find(task)?.View is { } view && !view.Task.Status.State.IsTerminal()
+            && view.Seen is not InspectResult.Seen { Container.State: not ContainerState.Created })
+            await Task.Delay(CheckInterval, agent.Clock, ct);
+    }
+
+    /// <returns>false if the container has never started</returns>
+    public async Task<bool> ReadAsync(
+        TaskId task, string name, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        var (found, read) = (false, (PodContainerStatus?)null);
+        while (runners.Find(task)?.View.Task.Status is { } taskStatus)
+        {
+            var status = taskStatus.Containers.FirstOrDefault(member => member.Name == name);
+            if (status is { State: not PodContainerState.Waiting, ContainerId.Length: > 0 } && status != read
+                && await agent.Runtime.InspectAsync(status.ContainerId, ct) is { } container)
+            {
+                found = true;
+                options = await CopyAsync(container with { TaskId = task, Member = name }, options, output, ct);
+            }
+            read = status;
+            if (!options.Follow || taskStatus.State.IsTerminal())
+                break;
+            await Task.Delay(CheckInterval, agent.Clock, ct);
+        }
+        return found;
+    }
+
+    public async Task ReadMainAsync(
+        ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        options = await CopyAsync(container, options, output, ct);
+        while (options.Follow && runners.Find(container.TaskId)?.View is { } view
+            && (view.Task.Status.Suspension is not null || view.Task.Assignment.InPlaceRestart is not null))
+            if (view.Seen is InspectResult.Seen { Container: var latest } && latest.StartedAt != container.StartedAt)
+                options = await CopyAsync(container = latest, options, output, ct);
+            else if (view.Task.Status.State.IsTerminal())
+                return;
+            else
+                await Task.Delay(CheckInterval, agent.Clock, ct);
+    }
+
+    /// <returns>the options for the lines of the container's next run</returns>
+    private async Task<LogOptions> CopyAsync(
+        ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
+    {
+        var (began, since) = (agent.Now, options.Since);
+        await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
+        {
+            await output.WriteAsync(
+                container.Member.Length == 0
+                    ? line
+                    : line with { TaskId = container.TaskId, Container = container.Member },
+                ct);
+            if (line.Stream != LogStream.System && !(since > line.Timestamp))
+                since = line.Timestamp.AddTicks(1);
+        }
+        // A restarted container still has its earlier lines, including those that the tail option skipped.
+        return options with { Tail = -1, Since = since ?? (options.Tail < 0 ? null : began) };
+    }
+}

@@ -1,0 +1,559 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Orchestrator.NodeAgent.Gateway;
+using Orchestrator.NodeAgent.Networks.Dns;
+using Orchestrator.NodeAgent.Networks.Firewall;
+using Orchestrator.NodeAgent.Networks.HelperProcess;
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Policies;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>The desired state of the host's data plane.</summary>
+/// <param name="Published">host ports that are forwarded to this node's tasks</param>
+/// <param name="Joining">the tasks that were prepared on this node, by ID</param>
+internal sealed record NetworkIntent(
+    NetworkView View, ImmutableArray<PublishedTask> Published, ImmutableDictionary<TaskId, TaskNetworks> Joining)
+{
+    /// <summary>Networks that tasks of this node are on, or are about to be.</summary>
+    internal ImmutableArray<RoutedNetwork> Networks =>
+    [
+        .. View.Networks.Values
+            .Concat(Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network))
+            .Where(network => network.EngineDriver.Length == 0)
+            .DistinctBy(network => network.Id),
+    ];
+
+    /// <summary>A host is left untouched while its cluster uses no networks.</summary>
+    internal bool NeedsRouter => Networks.Any(network => !network.Ingress) || !Published.IsEmpty
+        || !Joining.IsEmpty
+        || View.Services.Values.Any(service => !service.Ports.IsEmpty || service.Http is { Routes.IsEmpty: false })
+        || View.Tasks.Values.Any(task => task.Node == View.Self && !task.Addresses.IsEmpty);
+}
+
+/// <summary>
+/// Reconciles the kernel's network configuration with the desired state. The "router" is the network namespace for
+/// overlay traffic. Calls must be serialized, except for the maintenance in <see cref="MaintainAsync"/>, which may be slow.
+/// </summary>
+internal sealed partial class NetworkReconciler : IDisposable
+{
+    /// <summary>The kernel removes IPv6 from a device with a smaller MTU.</summary>
+    private const int MinIpv6Mtu = 1280;
+
+    /// <summary>The error for a port that is published on one host address.</summary>
+    private static readonly string LimitReached =
+        $"(limit reached: ports can be published on at most {OverlayAddresses.EntryLimit} addresses of a host)";
+
+    private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
+
+    private readonly NetworkPrograms _programs;
+    private readonly NodeNetworkSettings _settings;
+    private readonly ILogger _logger;
+    private readonly HostFirewall _firewall;
+    private readonly PortGuard _guard;
+    private readonly Router _router;
+    private readonly Tunnel _tunnel;
+    private readonly Uplink _uplink;
+    private readonly HelperLauncher _helper;
+    private readonly ClientFlows _flows;
+    private readonly HostUdpFlows _udpFlows;
+    private readonly ExtraRoutes _extraRoutes;
+    private readonly NetlinkMonitor _routingChanges;
+    private readonly NetlinkMonitor _ruleChanges;
+    private readonly RepairSchedule _repairs = new();
+
+    /// <summary>Chains of removed networks, which interfaces may still use.</summary>
+    private readonly HashSet<string> _formerChains = [];
+
+    /// <summary>The router's current state; null if unknown.</summary>
+    private RouterState? _state;
+
+    /// <summary>The last state that was fully applied; null if unknown.</summary>
+    private volatile NetworkIntent? _applied;
+
+    /// <summary>The last view for which clients were moved; null if only a previous daemon has moved any.</summary>
+    private NetworkView? _migratedView;
+    private LocalPortPlan _local = LocalPortPlan.Empty;
+
+    /// <summary>Incremented when the router or its link is recreated, a network grows, or policies change.</summary>
+    private volatile int _generation = 1;
+
+    /// <summary>The generation at the start of the last complete <see cref="MaintainAsync"/>.</summary>
+    private volatile int _maintainedGeneration;
+
+    /// <summary>The inputs of the last repair of the router's sets.</summary>
+    private (NetworkIntent? Desired, string Links, string Resolvers) _repairedSets;
+    private string _hostRules = "";
+    private string _hostListing = "";
+    private string _names = "";
+    private DataLink? _link;
+
+    private NetworkReconciler(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
+    {
+        (_programs, _settings, _logger) = (programs, settings, logger);
+        _firewall = new HostFirewall(programs, settings);
+        _guard = new PortGuard(settings.HostNetns);
+        _router = new Router(programs, settings, netns);
+        _tunnel = new Tunnel(programs, settings);
+        _uplink = new Uplink(programs, settings, netns.Path);
+        _helper = new HelperLauncher(
+            new HelperOptions(settings.Directory, settings.NamesFile, netns.Path, settings.Plugin, settings.Resolvers)
+            {
+                ProxyDirectory = settings.ProxyDirectory,
+            },
+            settings.Binary, TimeProvider.System);
+        _flows = new ClientFlows(programs, netns.Path, settings.ResetDelay, TimeProvider.System);
+        _udpFlows = new HostUdpFlows(programs, settings);
+        _extraRoutes = new ExtraRoutes(programs, netns.Path);
+        _routingChanges = NetlinkMonitor.ForRouting(settings.HostNetns);
+        _ruleChanges = NetlinkMonitor.ForNftables(settings.HostNetns);
+        Connector = new Connector(programs, netns.Path, Environment.ProcessId);
+        Policies = new PolicyEnforcer(programs, netns.Path, logger);
+        Proxy = new ProxyReconciler(programs, settings, netns.Path, TimeProvider.System, logger);
+    }
+
+    internal Connector Connector { get; }
+
+    internal PolicyEnforcer Policies { get; }
+
+    internal ProxyReconciler Proxy { get; }
+
+    /// <summary>The mesh redirection that the router's rules currently implement.</summary>
+    internal MeshRedirect Mesh { get; private set; } = MeshRedirect.None;
+
+    /// <summary>Path of the router's namespace.</summary>
+    internal string Netns => _router.Netns;
+
+    /// <summary>The underlay MTU.</summary>
+    internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet;
+
+    /// <summary>The MTU of tasks.</summary>
+    internal int Mtu => _link?.Mtu ?? DataLink.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
+
+    /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
+    internal ImmutableArray<string> TakenPorts { get; private set; } = [];
+
+    /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
+    internal bool IsMaintained => _maintainedGeneration == _generation;
+
+    /// <summary>If true, call <see cref="ApplyAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
+    internal bool HasPendingResets => _applied is not null && _flows.HasPendingResets;
+
+    internal static async Task<NetworkReconciler> CreateAsync(
+        NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
+    {
+        var netns = await RouterNamespace.FindAsync(programs, settings.HostNetns, ct);
+        var work = new NetworkReconciler(programs, settings, netns, logger);
+        await work.Proxy.AdoptAsync(ct);
+        return work;
+    }
+
+    /// <summary>Applies all routes and rules.</summary>
+    /// <param name="fullCheck">also detect and repair external changes</param>
+    /// <param name="routed">called as soon as the router has the routes and rules, even if a later part fails</param>
+    /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
+    internal async Task ApplyAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
+    {
+        try
+        {
+            var repair = fullCheck && IsRepairDue();
+            if (_state is null || repair || !SamePeers(_applied?.View, intent.View))
+                await EnsureRouterAsync(intent.View, ct);
+            await Policies.FilterAsync(intent, isUnknown: _state is null, ct);
+            _local = _local.Next(intent.Published);
+            await RouteAsync(intent, fullCheck, routed, ct);
+            await PublishAsync(intent, fullCheck, repair, ct);
+            await _tunnel.RemoveLegacyAsync(ct);
+            await _uplink.ReleaseAsync(ct);
+            if (repair)
+                _repairs.Complete(DrainNotifications());
+            await Policies.ShapeAsync(intent.View, Mtu, ct);
+            if (fullCheck)
+                await DeleteFormerChainsAsync(ct);
+            var hasGrown = HasNewSubnets(intent.View);
+            var mustSave = PolicyEnforcer.HavePoliciesChanged(_applied?.View, intent.View);
+            _applied = intent;
+            if (mustSave || hasGrown)
+                _generation++;
+        }
+        catch
+        {
+            (_state, _applied, _hostListing) = (null, null, "");
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Maintenance that no connection waits for: keeps the driver and DNS running, and repairs external changes.
+    /// </summary>
+    /// <param name="fullCheck">check everything, not only that the helper is running</param>
+    /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
+    /// <exception cref="NetworkException">maintenance failed</exception>
+    internal async Task<NetworkView?> MaintainAsync(bool fullCheck, CancellationToken ct)
+    {
+        var router = _generation;
+        if (_applied is not { View: var view } intent)
+            return null;
+        await _extraRoutes.AddAsync(view.Networks.Values, ct);
+        if (!fullCheck && IsMaintained)
+        {
+            await _helper.EnsureAsync(ct);
+            return view;
+        }
+        await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(InnerPort(view), ct));
+        var resolvers = DnsServers.Elements(_settings.Resolvers);
+        var inputs = (intent, string.Join(' ', _router.ReadLinkNames()), resolvers);
+        if (!IsMaintained || inputs != _repairedSets)
+        {
+            await Connector.RepairAsync(ct);
+            await _programs.RunAsync(_router.Netns, Nft, resolvers, ct);
+            _repairedSets = inputs;
+        }
+        _maintainedGeneration = router;
+        return view;
+    }
+
+    /// <summary>Whether all installed host rules still exist. Read-only.</summary>
+    internal async Task<bool> HasRulesAsync(CancellationToken ct) => _applied is null
+        || (await ListRulesAsync(ct) == _hostListing && await _firewall.IsOpenAsync(InnerPort(_applied.View), ct));
+
+    /// <summary>Removes all network configuration from the host.</summary>
+    internal async Task RemoveAsync(CancellationToken ct)
+    {
+        if (!await _router.IsFreeAsync(ct))
+            return;
+        (_state, _applied, _hostListing, _link) = (null, null, "", null);
+        _guard.Reserve([], refresh: false);
+        if (Directory.Exists(_settings.Directory))
+            await _helper.StopAsync();
+        await Proxy.RemoveAsync(ct);
+        await _router.RemoveAsync(ct);
+        await _tunnel.RemoveAsync(await DevicesAsync(ct), ct);
+        await _firewall.CloseAsync(ct);
+        await new HostForwarding(_programs, _settings).RestoreAsync(ct);
+        await _programs.RunAsync(
+            _settings.HostNetns, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
+        File.Delete(_settings.NamesFile);
+        if (Directory.Exists(_settings.Directory))
+            Directory.Delete(_settings.Directory, recursive: true);
+    }
+
+    public void Dispose()
+    {
+        _guard.Dispose();
+        Connector.Dispose();
+        Proxy.Dispose();
+        _routingChanges.Dispose();
+        _ruleChanges.Dispose();
+    }
+
+    private bool IsRepairDue()
+    {
+        // HostForwarding waits for the engine during the boot, and nothing announces the end of that time.
+        var isBooting = Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.CheckInterval)).TotalMilliseconds;
+        return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsSettled();
+    }
+
+    private bool HasNewSubnets(NetworkView view) => view.Networks.Any(network => network.Value.ExtraSubnets.Length
+        > _applied?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
+
+    private int? DrainNotifications() => _routingChanges.Drain() + _ruleChanges.Drain();
+
+    /// <summary>Ensures that the router and its link to the other nodes exist.</summary>
+    private async Task EnsureRouterAsync(NetworkView view, CancellationToken ct)
+    {
+        var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : _settings.DataAddress;
+        if (!IPAddress.TryParse(text, out var address))
+            throw new NetworkException("the managers have not sent this node's address yet");
+        var devices = await DevicesAsync(ct);
+        var (mtu, taskMtu) = MtusOf(
+            await UnderlayMtu.ReadAsync(_programs, _settings.HostNetns, view, address, devices, ct), view, address);
+
+        // Behind NAT, no device has the address.
+        var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null;
+        var link = new DataLink(view.Self, DataTransport.PortOf(view), local, taskMtu);
+
+        // VXLAN and WireGuard may swap ports, so an outdated link is removed first.
+        var seen = await _router.ObserveAsync(ct);
+        var linked = link.CanReuse(seen.Link);
+        if (seen.Link is not null && !linked)
+        {
+            await TryAsync(Nft, RouterRules.DropWithoutLink, ct);
+            await _router.DeleteLinkAsync(ct);
+        }
+        await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
+        if (seen.IsUp && _link is not null)
+            await _router.RepairHostAsync(ct);
+        else
+            await _router.EnsureAsync(seen.Exists, ct);
+        var uplink = seen.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
+        await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
+        if (!linked)
+            await _router.CreateLinkAsync(link, ct);
+        else if (seen.Link != $"{link}")
+            await _router.ResizeLinkAsync(link, ct);
+        if (!seen.Exists || !linked)
+        {
+            _state = null;
+            _generation++;
+        }
+        if (!seen.Exists)
+            LogRouterCreated(_logger, _router.Netns);
+        else if (!seen.IsUp || string.IsNullOrEmpty(seen.Link))
+            LogRouterRepaired(_logger);
+        (_link, DeviceMtu) = (link, mtu);
+    }
+
+    /// <summary>Raises both MTUs if tasks could not use IPv6. The host then fragments the longest packets.</summary>
+    private (int Device, int Task) MtusOf(int mtu, NetworkView view, IPAddress address)
+    {
+        var taskMtu = DataLink.MtuOver(DataTransport.Encrypts(view) ? mtu - DataTransport.Overhead : mtu, address.AddressFamily);
+        return _settings.HasIpv6 && taskMtu < MinIpv6Mtu ? (mtu + MinIpv6Mtu - taskMtu, MinIpv6Mtu) : (mtu, taskMtu);
+    }
+
+    private async Task<ImmutableArray<HostDevice>> DevicesAsync(CancellationToken ct) =>
+        HostDevice.Read(await _programs.RunAsync(_settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct));
+
+    /// <summary>Adds routes first, then the rules that use them, and removes unused routes last.</summary>
+    private async Task RouteAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
+    {
+        var mesh = Proxy.Mesh;
+        var wanted = RouterState.Of(intent.View, intent.Networks, _local.Ports, _settings.HasIpv6, mesh);
+        var before = _state is null ? await _router.ListLeftoversAsync(ct) : new RouterLeftovers([], _state.Links);
+        var redirected = wanted.KeepFormerRoutes(before.Links);
+        var change = _state is null
+            ? RouterChange.FromScratch(before.Chains, before.Links, wanted)
+            : RouterChange.Between(_state, wanted);
+        await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
+        await RunAsync(["ip", "-batch", "-"], change.Links, ct);
+        await RunAsync(Nft, change.Rules, ct);
+        Mesh = mesh;
+        routed();
+        WriteNames(intent);
+        if (change.Leftovers.Length > 0)
+            await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);
+        _state = wanted;
+        _formerChains.ExceptWith(wanted.Chains.Keys);
+        _formerChains.UnionWith(change.FormerNetworks);
+        await ResetChangedNamesAsync(intent.View, ct);
+        var primaries = PrimaryRoutes.Moved(_migratedView, intent.View);
+        if (HaveTasksLeft(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
+            || (fullCheck && redirected.Count > 0))
+            await MoveClientsAsync(intent, wanted, redirected, primaries, ct);
+        else
+            _migratedView = intent.View;
+    }
+
+    /// <summary>Deletes the chains of removed networks, once no interface uses them.</summary>
+    private async Task DeleteFormerChainsAsync(CancellationToken ct)
+    {
+        foreach (var chain in _formerChains.ToArray())
+            if (await TryAsync(Nft, RouterChange.DeleteChain(chain), ct))
+                _formerChains.Remove(chain);
+    }
+
+    /// <summary>A steady UDP sender would otherwise keep reaching a name's former service or port.</summary>
+    private async Task ResetChangedNamesAsync(NetworkView view, CancellationToken ct)
+    {
+        if (ReferenceEquals(_migratedView?.Names, view.Names) && ReferenceEquals(_migratedView.Services, view.Services))
+            return;
+        var changed = AddressesOf((_migratedView ?? view).Names.Values
+            .Where(old => _migratedView is null || HasChanged(old, view.Names.GetValueOrDefault(old.Id)))
+            .Select(name => name.Address).OfType<NetworkAddress>());
+        // The pods of a Kubernetes workload keep running when it loses a published port.
+        var ports = (_migratedView ?? view).Services.Values
+            .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
+            .ToHashSet();
+        if (changed.Count == 0 && ports.Count == 0)
+            return;
+        try
+        {
+            foreach (var family in Conntrack.Families(_settings.HasIpv6))
+                await _flows.ResetUdpAsync(family, changed, ports, ct);
+        }
+        catch (NetworkException e)
+        {
+            LogClientsNotMoved(_logger, e.Message);
+        }
+    }
+
+    private static bool HasChanged(RoutedName old, RoutedName? now) =>
+        now is null || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
+        || !now.Spec.Ports.SequenceEqual(old.Spec.Ports);
+
+    private static IEnumerable<uint> UdpPorts(RoutedService? service) =>
+        (service?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Udp).Select(port => port.Published);
+
+    private bool HaveTasksLeft(NetworkView view) => _migratedView is null || !_migratedView.Tasks.Values.All(task =>
+        view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
+
+    /// <summary>Moves clients without an established connection away from tasks that no longer serve.</summary>
+    /// <param name="redirected">addresses of former tasks, whose routes are removed with their last connection</param>
+    /// <param name="primaries">the new primary of each virtual address whose primary has changed</param>
+    private async Task MoveClientsAsync(
+        NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected,
+        IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
+    {
+        var view = intent.View;
+        var leaving = AddressesOf(
+            view.Tasks.Values.Where(task => !task.Serves && !task.IsOnTrial).SelectMany(task => task.Addresses));
+        var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
+        known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Addresses)));
+        var former = AddressesOf((_migratedView ?? view).Tasks.Values.SelectMany(task => task.Addresses));
+        former.UnionWith(redirected);
+        former.UnionWith(_flows.ScheduledServers);
+        var unused = redirected.ToHashSet();
+        redirected.ExceptWith(known);
+
+        // A previous daemon may have known other tasks in these subnets.
+        var subnets = intent.Networks
+            .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
+            .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
+        try
+        {
+            foreach (var family in Conntrack.Families(_settings.HasIpv6))
+            {
+                await _flows.RefuseOthersAsync(family, primaries, ct);
+                unused.ExceptWith(await _flows.EndAsync(family, leaving, IsRemoved, redirected, ct));
+            }
+            _migratedView = view;
+        }
+        catch (NetworkException e)
+        {
+            LogClientsNotMoved(_logger, e.Message);
+        }
+        if (unused.Count > 0)
+            await TryAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
+
+        // A published port may lead to a task on a network that this node is not on.
+        bool IsRemoved(Flow flow) => !known.Contains(flow.Server)
+            && (former.Contains(flow.Server) || subnets.Any(subnet => subnet.Contains(flow.Server))
+                || (flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsEntry(flow.Server)));
+    }
+
+    private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
+        [.. addresses.SelectMany(RouterState.IpsOf)];
+
+    private async Task PublishAsync(NetworkIntent intent, bool fullCheck, bool repair, CancellationToken ct)
+    {
+        var local = _local.Ports;
+        var everywhere = PublishedPorts(intent.View);
+        var taken = _guard.Reserve(everywhere, fullCheck);
+        var reserved = everywhere.SelectMany(PortGuard.ReservedOf).ToHashSet();
+        LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. reserved];
+        TakenPorts =
+        [
+            .. taken.Where(port => !reserved.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
+                .Concat(_local.Unmapped.Select(port => $"{port} {LimitReached}"))
+                .Order(StringComparer.Ordinal),
+        ];
+        var rules = HostRules.Text(
+            everywhere.Where(port => port.Address is null && !taken.ContainsKey(port)),
+            local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted,
+            _uplink.Range4, _uplink.Range6,
+            intent.View.Tasks.Values.Any(task => task.Node == intent.View.Self && task.Namespace.Length > 0));
+        rules += HostRules.TrustedProxies(
+            intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
+        if (rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing))
+            return;
+        await _programs.RunAsync(_settings.HostNetns, Nft, rules, ct);
+        if (_hostListing.Length > 0 && rules == _hostRules)
+            LogRulesRestored(_logger);
+        try
+        {
+            await _udpFlows.ResetAsync(
+                everywhere.Except(taken.Keys), excepted, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
+        }
+        catch (NetworkException e)
+        {
+            LogUdpResetFailed(_logger, e.Message);
+        }
+        _hostRules = rules;
+        _hostListing = await ListRulesAsync(ct);
+    }
+
+    private HashSet<LocalPortKey> PublishedPorts(NetworkView view) => view.Services.Values
+        .SelectMany(service => service.Ports)
+        .Where(port => port.Published > 0)
+        .Select(port => new LocalPortKey(port.Protocol, null, port.Published))
+        .Concat(ProxyRules.GatewayPorts(view).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
+        .Concat(_local.Ports.Select(port => port.Key))
+        .ToHashSet();
+
+    private static int InnerPort(NetworkView view) => DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
+
+    /// <returns>empty if the table does not exist</returns>
+    private async Task<string> ListRulesAsync(CancellationToken ct)
+    {
+        try
+        {
+            return await _programs.RunAsync(
+                _settings.HostNetns, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct);
+        }
+        catch (NetworkException)
+        {
+            return "";
+        }
+    }
+
+    /// <summary>Whether the nodes' addresses, keys and data port are unchanged.</summary>
+    private static bool SamePeers(NetworkView? before, NetworkView after) =>
+        before is not null && before.Self == after.Self && before.DataPort == after.DataPort
+        && before.Nodes.Values.SequenceEqual(after.Nodes.Values);
+
+    private void WriteNames(NetworkIntent intent)
+    {
+        var table = DnsTables.Of(intent.View, intent.Networks, intent.Joining.Values);
+        var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
+        var path = _settings.NamesFile;
+        if (text == _names && File.Exists(path))
+            return;
+        Directory.CreateDirectory(_settings.MemoryDirectory);
+        File.WriteAllText(path + ".new", text);
+        File.SetUnixFileMode(path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        File.Move(path + ".new", path, overwrite: true);
+        _names = text;
+    }
+
+    private async Task RunAsync(ImmutableArray<string> command, string input, CancellationToken ct)
+    {
+        if (input.Length > 0)
+            await _programs.RunAsync(_router.Netns, command, input, ct);
+    }
+
+    /// <summary>For removals of things that may already be gone, or still be in use.</summary>
+    private async Task<bool> TryAsync(ImmutableArray<string> command, string input, CancellationToken ct)
+    {
+        try
+        {
+            await _programs.RunAsync(_router.Netns, command, input, ct);
+            return true;
+        }
+        catch (NetworkException e)
+        {
+            LogRemovalFailed(_logger, e.Message);
+            return false;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Information, "Networks are routed in namespace {Space}")]
+    private static partial void LogRouterCreated(ILogger logger, string space);
+
+    [LoggerMessage(LogLevel.Warning, "Restored an interface of the router, which was down or missing")]
+    private static partial void LogRouterRepaired(ILogger logger);
+
+    [LoggerMessage(LogLevel.Warning, "Restored the rules for published ports, which were removed externally")]
+    private static partial void LogRulesRestored(ILogger logger);
+
+    [LoggerMessage(LogLevel.Debug, "Network resource is already removed or still in use: {What}")]
+    private static partial void LogRemovalFailed(ILogger logger, string what);
+
+    [LoggerMessage(LogLevel.Warning, "Active UDP senders may not reach a newly published port: {Reason}")]
+    private static partial void LogUdpResetFailed(ILogger logger, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "Clients may stay connected to tasks that are stopping: {Reason}")]
+    private static partial void LogClientsNotMoved(ILogger logger, string reason);
+}

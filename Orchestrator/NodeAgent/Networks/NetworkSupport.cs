@@ -1,0 +1,47 @@
+using Orchestrator.NodeAgent.Networks.Linux;
+using Orchestrator.NodeAgent.Networks.Routing;
+
+namespace Orchestrator.NodeAgent.Networks;
+
+/// <summary>Checks whether a host supports overlay networks, without changing its configuration.</summary>
+internal static class NetworkSupport
+{
+    /// <summary>Tries every kernel feature that a router needs, in a temporary namespace.</summary>
+    private static readonly ImmutableArray<string> FeatureTest =
+    [
+        "unshare", "--net", "--", "sh", "-c", """
+            ip link add vx0 type vxlan id 1 dstport 4789 || { echo 'VXLAN (module vxlan)' >&2; exit 1; }
+            nft -f - || { echo 'the nf_tables modules of Linux 5.10 or later' >&2; exit 1; }
+            echo "$0" | tc -batch - || { echo 'the modules sch_ingress, cls_bpf and act_mirred' >&2; exit 1; }
+            """,
+        FrameAddresses.Redirect,
+    ];
+
+    /// <returns>the problem and its remedy; empty if networks are supported</returns>
+    internal static async Task<string> CheckAsync(NetworkPrograms programs, CancellationToken ct)
+    {
+        if (CheckPrerequisites(Environment.IsPrivilegedProcess, ProgramFiles.Has) is { Length: > 0 } problem)
+            return problem;
+        try
+        {
+            await programs.RunAsync("", FeatureTest, FrameAddresses.Rules + RouterRules.Text(), ct);
+            return "";
+        }
+        catch (NetworkException e)
+        {
+            return $"this host's kernel lacks a feature that networks require: {e.Message}";
+        }
+    }
+
+    /// <returns>empty if the daemon is root and all programs exist</returns>
+    internal static string CheckPrerequisites(bool isRoot, Func<string, bool> has)
+    {
+        if (!isRoot)
+            return "networks need root: run the daemon as root on this host";
+        var missing = ProgramFiles.Missing(has);
+        return missing.IsEmpty
+            ? ""
+            : $"networks need {string.Join(", ", missing.Select(pair => pair.Program))}: "
+                + $"apt-get install {string.Join(' ', missing.Select(pair => pair.Package).Distinct())}";
+    }
+}

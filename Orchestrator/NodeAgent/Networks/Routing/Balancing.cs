@@ -1,0 +1,75 @@
+using System.Text;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>Builds the load balancing expression that follows <c>dnat ip to</c> in a rule.</summary>
+internal static class Balancing
+{
+    /// <summary>
+    /// Clients are hashed into this many buckets, each mapped to one task. Few enough to fit in a rule, and enough to
+    /// give tasks nearly equal shares.
+    /// </summary>
+    private const int Buckets = 512;
+    private const int LargeBuckets = 8192;
+    private const int LargeServiceTasks = 64;
+
+    /// <summary>The same on every node, so that a client gets the same task through each of them.</summary>
+    private const string Seed = "0x736e";
+
+    /// <param name="targets">addresses, each with its port when there is one; at least one</param>
+    /// <param name="node">
+    /// seeds the starting target; otherwise a few connections through many nodes would all go to the first task
+    /// </param>
+    internal static string RoundRobin(IReadOnlyList<string> targets, string node)
+    {
+        if (targets.Count == 1)
+            return targets[0];
+        var start = (int)(StableHash.Of(node) % (ulong)targets.Count);
+        return $"numgen inc mod {targets.Count} map "
+            + Map(targets.Count, at => targets[(start + at) % targets.Count]);
+    }
+
+    /// <summary>Rendezvous hashing by client address. Adding or removing a task moves only its own clients.</summary>
+    /// <param name="family"><c>ip</c> or <c>ip6</c></param>
+    /// <param name="suffix">follows each target without affecting the choice</param>
+    internal static string BySource(IReadOnlyList<string> targets, string family, string suffix = "")
+    {
+        if (targets.Count == 1)
+            return targets[0] + suffix;
+        var buckets = targets.Count < LargeServiceTasks ? Buckets : LargeBuckets;
+        var hashes = targets.Select(target => StableHash.Of(target)).ToArray();
+        return $"jhash {family} saddr mod {buckets} seed {Seed} map " + Map(buckets, Highest);
+
+        string Highest(int group)
+        {
+            var best = 0;
+            for (var at = 1; at < hashes.Length; at++)
+                if (Mix(hashes[at], group) > Mix(hashes[best], group))
+                    best = at;
+            return targets[best] + suffix;
+        }
+    }
+
+    /// <summary>A single address with its port can be written with a dot only as the value of a map.</summary>
+    internal static string OnlyEndpoint(string target) => $"numgen inc mod 1 map {{ 0 : {target} }}";
+
+    /// <summary>A condition, with a trailing space, that matches a fraction of the connections or clients.</summary>
+    internal static string Share(int part, int total, bool bySource, string family) => bySource
+        ? $"jhash {family} saddr mod {total} seed {Seed} < {part} "
+        : $"numgen inc mod {total} < {part} ";
+
+    private static ulong Mix(ulong hash, int group)
+    {
+        var mixed = (hash ^ (ulong)group) * 0xff51afd7ed558ccd;
+        mixed = (mixed ^ (mixed >> 33)) * 0xc4ceb9fe1a85ec53;
+        return mixed ^ (mixed >> 33);
+    }
+
+    private static string Map(int count, Func<int, string> target)
+    {
+        var text = new StringBuilder("{ ");
+        for (var at = 0; at < count; at++)
+            text.Append(at == 0 ? "" : ", ").Append(at).Append(" : ").Append(target(at));
+        return text.Append(" }").ToString();
+    }
+}

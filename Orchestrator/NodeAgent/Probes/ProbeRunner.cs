@@ -1,0 +1,105 @@
+using System.Net;
+using System.Net.Sockets;
+using Orchestrator.Core.Options;
+using Orchestrator.NodeAgent.Networks;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Probes;
+
+/// <param name="IsSuccess">null if the probe could not be run, which is not the task's fault</param>
+/// <param name="Reason">empty on success</param>
+internal readonly record struct ProbeResult(bool? IsSuccess, string Reason)
+{
+    public static ProbeResult Success { get; } = new(true, "");
+
+    public static ProbeResult Failure(string reason) => new(false, Sanitize(reason));
+
+    public static ProbeResult NotRun(string reason) => new(null, Sanitize(reason));
+
+    /// <summary>Replaces control characters, such as colour codes, because the text is shown in terminals.</summary>
+    private static string Sanitize(string text) => string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c));
+}
+
+/// <summary>Runs one probe against a running task, from inside its network namespace.</summary>
+internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
+{
+    /// <summary>Expands the variables in the command line of an exec probe.</summary>
+    public Func<ImmutableArray<string>, CancellationToken, Task<ImmutableArray<string>>> Expand { get; init; } =
+        static (args, _) => Task.FromResult(args);
+
+    /// <summary>Removes secrets from a command's output.</summary>
+    public Func<string, CancellationToken, Task<string>> Redact { get; init; } =
+        static (output, _) => Task.FromResult(output);
+
+    public async Task<ProbeResult> ProbeAsync(
+        TaskProbe probe, ContainerObservation container, IPAddress address, CancellationToken ct)
+    {
+        var timeout = LongDelay.Capped(probe.Timing.Timeout);
+        try
+        {
+            return await (probe.Kind switch
+            {
+                ProbeKind.Command => RunAsync(container, ["/bin/sh", "-c", probe.Target], timeout, ct),
+                ProbeKind.Exec =>
+                    RunAsync(container, await Expand(ProbeSyntax.ArgumentsOf(probe.Target), ct), timeout, ct),
+                _ => ConnectAsync(probe, new ProbeDialer(container.Pid, address), timeout, ct),
+            });
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            return ProbeResult.NotRun(e.Message);
+        }
+    }
+
+    private async Task<ProbeResult> RunAsync(
+        ContainerObservation container, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
+    {
+        var end = await runtime.ExecuteAsync(container.ContainerId, command, timeout, ct);
+        var detail = end.ExitCode != 0 && await Redact(end.LastLine, ct) is { Length: > 0 } shown ? $": {shown}" : "";
+        return end.ExitCode switch
+        {
+            0 => ProbeResult.Success,
+            null => ProbeResult.Failure($"the probe command timed out after {FormatDuration(timeout)}{detail}"),
+            { } code => ProbeResult.Failure($"the probe command exited with code {code}{detail}"),
+        };
+    }
+
+    private async Task<ProbeResult> ConnectAsync(
+        TaskProbe probe, ProbeDialer dialer, TimeSpan timeout, CancellationToken ct)
+    {
+        using var timer = new CancellationTokenSource(timeout, clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        var target = probe.Kind switch
+        {
+            ProbeKind.Http => $"GET {probe.Target}",
+            ProbeKind.Grpc => $"gRPC {probe.Target}",
+            _ => $"port {probe.Target}",
+        };
+        try
+        {
+            string? failure = null;
+            if (probe.Kind == ProbeKind.Http)
+                failure = await HttpProbe.GetAsync(probe, dialer, linked.Token);
+            else if (probe.Kind == ProbeKind.Grpc)
+                failure = await GrpcProbe.CheckAsync(probe.Target, dialer, linked.Token);
+            else
+                (await dialer.ConnectAsync(OptionTypes.ParsePort(probe.Target), linked.Token)).Dispose();
+            return failure is null ? ProbeResult.Success : ProbeResult.Failure($"{target}: {failure}");
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            return ProbeResult.Failure($"{target}: no response within {FormatDuration(timeout)}");
+        }
+        catch (HttpRequestException e) when (e.InnerException is NetworkException closed)
+        {
+            return ProbeResult.NotRun(closed.Message);
+        }
+        catch (Exception e) when (e is SocketException or HttpRequestException or IOException)
+        {
+            return ProbeResult.Failure($"{target}: {(e.InnerException as SocketException ?? e).Message}");
+        }
+    }
+
+    private static string FormatDuration(TimeSpan timeout) =>
+        DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
+}

@@ -1,0 +1,144 @@
+using System.IO.Pipelines;
+using System.Net;
+using Docker.DotNet.Models;
+using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.NodeAgent.Runtime.Docker;
+
+/// <summary>The engine's calls for stored images.</summary>
+internal sealed class EngineImages(EngineClient client, TimeProvider time)
+{
+    private const int SaveBufferBytes = 80 * 1024;
+
+    /// <summary>Listing and removing images wait for the disk.</summary>
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>A transfer without progress for this long is abandoned.</summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>An engine may write a whole archive to its own disk before it sends the first byte.</summary>
+    private static readonly TimeSpan SaveStartTimeout = TimeSpan.FromMinutes(10);
+
+    public Task<ImageInspectResponse?> FindAsync(string name, CancellationToken ct) => client.FindImageAsync(name, ct);
+
+    public Task<IList<ImagesListResponse>> ListAsync(CancellationToken ct) =>
+        client.RequestAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), DiskTimeout, ct);
+
+    /// <summary>The IDs of the images of all containers, including stopped ones and the host's own.</summary>
+    public async Task<HashSet<string>> ListUsedAsync(CancellationToken ct)
+    {
+        var containers = await client.RequestAsync(
+            (docker, token) => docker.Containers.ListContainersAsync(new() { All = true }, token), DiskTimeout, ct);
+        return
+        [
+            .. containers.Where(container => container.Labels?.ContainsKey(LabelNames.Inert) != true)
+                .Select(container => container.ImageID),
+        ];
+    }
+
+    public Task TagAsync(string id, string tag, CancellationToken ct)
+    {
+        var colon = tag.LastIndexOf(':');
+        var target = new ImageTagParameters { RepositoryName = tag[..colon], Tag = tag[(colon + 1)..] };
+        return client.RequestAsync((docker, token) => docker.Images.TagImageAsync(id, target, token), ct);
+    }
+
+    /// <summary>Removes a name, and the image with its last name. Untagged parents, the build cache, stay.</summary>
+    public Task RemoveAsync(string name, CancellationToken ct) => client.RemoveAsync(
+        (docker, token) => docker.Images.DeleteImageAsync(name, new() { NoPrune = true }, token), DiskTimeout, ct);
+
+    /// <exception cref="IOException">the engine stalled</exception>
+    public async Task SaveAsync(string name, Stream target, CancellationToken ct)
+    {
+        using var stall = new CancellationTokenSource(SaveStartTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        try
+        {
+            await client.RequestAsync(
+                async (docker, token) =>
+                {
+                    await using var archive = await docker.Images.SaveImageAsync(name, token);
+                    var buffer = new byte[SaveBufferBytes];
+                    while (await archive.ReadAsync(buffer, token) is > 0 and var count)
+                    {
+                        stall.CancelAfter(StallTimeout);
+                        await target.WriteAsync(buffer.AsMemory(0, count), token);
+                    }
+                },
+                Timeout.InfiniteTimeSpan, linked.Token);
+        }
+        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        {
+            throw new IOException("the engine stalled while it exported the image");
+        }
+    }
+
+    /// <param name="archive">written by <see cref="SaveAsync"/></param>
+    public Task LoadAsync(Stream archive, CancellationToken ct) => client.RequestAsync(
+        (docker, token) => docker.Images.LoadImageAsync(
+            new() { Quiet = true }, archive, new SyncProgress<JSONMessage>(_ => { }), token),
+        SaveStartTimeout, ct);
+
+    /// <summary>The engine verifies each new layer against the configuration.</summary>
+    /// <param name="blobs">see <see cref="ImageTransfer.WriteArchiveAsync"/></param>
+    /// <returns>why the engine refused the image; empty if it did not</returns>
+    /// <exception cref="IOException">the input ended early or stalled, or does not fit on the disk</exception>
+    public async Task<string> LoadAsync(
+        ImageTransfer transfer, Stream input, string tag, List<LayerBlob>? blobs, Func<long, bool> hasSpace,
+        CancellationToken ct)
+    {
+        var (pipe, error, total) = (new Pipe(), "", 0L);
+        using var stall = new CancellationTokenSource(StallTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
+        // The containerd image store reports a layer that it cannot unpack as ordinary output.
+        var output = new SyncProgress<JSONMessage>(message => error = message.Error?.Message
+            ?? (message.Stream?.StartsWith("Error", StringComparison.Ordinal) == true ? message.Stream : error));
+        var writing = WriteAsync();
+        try
+        {
+            await client.RequestAsync(
+                (docker, token) =>
+                    docker.Images.LoadImageAsync(new() { Quiet = true }, pipe.Reader.AsStream(), output, token),
+                Timeout.InfiniteTimeSpan, ct);
+            return error.Trim();
+        }
+        catch (RuntimeException e) when (e.Status() is not null)
+        {
+            return e.Message;
+        }
+        finally
+        {
+            // The rest of the input is discarded: cancelling a read would reset the stream and lose the reply.
+            await pipe.Reader.CompleteAsync();
+            await writing; // an input failure is the cause of the engine's error, so it takes precedence
+        }
+
+        // The engine stores the archive, and then unpacks all of its layers beside it.
+        void Reserve(long layerBytes)
+        {
+            total += layerBytes;
+            if (!hasSpace(layerBytes + total))
+                throw new IOException("the node has too little free disk space for the image");
+        }
+
+        async Task WriteAsync()
+        {
+            try
+            {
+                await transfer.WriteArchiveAsync(
+                    input, pipe.Writer.AsStream(leaveOpen: true), tag, blobs, Reserve,
+                    () => stall.CancelAfter(StallTimeout), linked.Token);
+            }
+            catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+            {
+                throw new IOException($"no progress for {StallTimeout.TotalMinutes:0} minutes");
+            }
+            finally
+            {
+                // After a failure the archive lacks its manifest, and the engine discards it.
+                await pipe.Writer.CompleteAsync();
+            }
+        }
+    }
+}

@@ -1,0 +1,46 @@
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Secrets;
+
+/// <summary>
+/// One task's values of secrets with a driver, as files in memory that only the daemon reads. They outlive the daemon,
+/// and the first value stays: a plugin may return another one each time, but probes and the redaction of output need
+/// the one that the container has.
+/// </summary>
+internal sealed record PluginSecrets(string Folder)
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    public bool Has(FileId secret) => File.Exists(PathOf(secret));
+
+    /// <exception cref="IOException">the file cannot be written</exception>
+    public void Add(FileId secret, ReadOnlyMemory<byte> data)
+    {
+        if (Has(secret))
+            return;
+        Directory.CreateDirectory(Folder, OwnerOnly | UnixFileMode.UserExecute);
+        var staging = PathOf(secret) + ".new";
+        using (var file = new FileStream(staging, new FileStreamOptions
+        {
+            Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = OwnerOnly,
+        }))
+            file.Write(data.Span);
+        File.Move(staging, PathOf(secret));
+    }
+
+    /// <returns>null if the value has not arrived</returns>
+    /// <exception cref="RuntimeException">Rejected: the file cannot be read</exception>
+    public byte[]? Find(FileId secret)
+    {
+        try
+        {
+            return Has(secret) ? File.ReadAllBytes(PathOf(secret)) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot read the value of a secret: {e.Message}", e);
+        }
+    }
+
+    private string PathOf(FileId secret) => Path.Combine(Folder, secret.Value);
+}

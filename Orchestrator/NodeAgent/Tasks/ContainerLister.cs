@@ -1,0 +1,45 @@
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Lists all containers. Callers that arrive during a listing share the next one.</summary>
+internal sealed class ContainerLister(IContainerRuntime runtime, TimeProvider clock) : IDisposable
+{
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly SemaphoreSlim _listLock = new(1, 1);
+    private readonly Lock _lock = new();
+    private Listing? _next;
+
+    /// <summary>Returns a listing that began after this call.</summary>
+    /// <exception cref="RuntimeException">the runtime does not respond</exception>
+    public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)
+    {
+        Listing listing;
+        lock (_lock)
+            listing = _next ??= new Listing();
+        await _listLock.WaitAsync(ct);
+        try
+        {
+            return listing.Result ??= await ListNowAsync(ct);
+        }
+        finally
+        {
+            _listLock.Release();
+        }
+    }
+
+    public void Dispose() => _listLock.Dispose();
+
+    private async Task<IReadOnlyList<ContainerObservation>> ListNowAsync(CancellationToken ct)
+    {
+        lock (_lock)
+            _next = null;
+        return await Timed.RunAsync(runtime.ListAsync, ListTimeout, clock, ct);
+    }
+
+    private sealed class Listing
+    {
+        public IReadOnlyList<ContainerObservation>? Result { get; set; }
+    }
+}

@@ -1,0 +1,249 @@
+using Orchestrator.Core.Primitives;
+
+namespace Orchestrator.Raft.Algorithm;
+
+/// <summary>The leader's state for one term: accepts proposals, replicates, commits and serves reads.</summary>
+internal sealed class LeaderState
+{
+    private readonly RaftState _state;
+    private readonly ProgressTable _table;
+    private readonly Replication _replication;
+    private readonly ReadRounds _reads;
+    private readonly LeaderTransfer _transfer;
+    private readonly PendingRemovals _removals;
+
+    /// <summary>The index of the no-op entry that began this term.</summary>
+    private ulong _start;
+
+    /// <summary>Bytes of uncommitted entries.</summary>
+    private long _uncommitted;
+
+    /// <summary>The latest ReadIndex round. Appends carry it, so a reply proves contact after it began.</summary>
+    private ulong _round;
+
+    private int _sinceHeartbeat;
+    private bool _hasReplacedSnapshot;
+
+    /// <summary>Ticks of the current write during which the followers had already committed its entries.</summary>
+    private int _diskLag;
+
+    public LeaderState(RaftState state)
+    {
+        _state = state;
+        _table = new ProgressTable(state);
+        _replication = new Replication(state, _table);
+        _reads = new ReadRounds(state);
+        _transfer = new LeaderTransfer(state);
+        _removals = new PendingRemovals(state, _table);
+    }
+
+    public IReadOnlyList<ReplicationProgress> Members => _table.Members;
+
+    private bool HasCommittedInTerm => _state.Commit >= _start;
+
+    private int ElectionTicks => _state.Options.ElectionTicks;
+
+    /// <summary>Appends the term's no-op entry. Entries of earlier terms are committed only through it.</summary>
+    public void Begin()
+    {
+        _table.Update();
+        _uncommitted = _state.Log.CostBetween(_state.Commit, _state.Log.Last.Index);
+        Append(EntryKind.Empty, default);
+        _start = _state.Log.Last.Index;
+    }
+
+    public void End() => _reads.RejectAll();
+
+    /// <param name="isHostUp">see <see cref="RaftCore.Tick(Predicate{MemberId})"/></param>
+    public void Tick(Predicate<MemberId> isHostUp)
+    {
+        var heartbeat = ++_sinceHeartbeat >= _state.Options.HeartbeatTicks;
+        if (heartbeat)
+            _sinceHeartbeat = 0;
+        _replication.Tick(heartbeat);
+        _transfer.Tick();
+        _removals.Tick();
+        // While all disks are slow, another leader would be no faster.
+        if (_state.Commit > _state.Log.Durable)
+            _diskLag++;
+        if (!_table.HasActiveQuorum(isHostUp))
+            _state.StepDown(StepDownCause.NoQuorum);
+        else if (_diskLag >= ElectionTicks + _state.Options.GraceTicks)
+            TransferAndStepDown(StepDownCause.SlowDisk);
+    }
+
+    /// <summary>Sends everything that has accumulated since the previous call.</summary>
+    public void Send()
+    {
+        if (_reads.IsRoundDue && HasCommittedInTerm)
+            _reads.Begin(++_round);
+        _replication.SendAll(_round);
+        ConfirmReads();
+    }
+
+    public ProposeResult Propose(ReadOnlyMemory<byte> command)
+    {
+        if (_transfer.IsInProgress)
+            return ProposeResult.Transferring;
+        if (command.Length > _state.Options.MaxEntryBytes)
+            return ProposeResult.TooLarge;
+        var cost = RaftLog.CostOf(command.Length);
+        if (_uncommitted > 0 && _uncommitted + cost > _state.Options.MaxUncommittedBytes)
+            return ProposeResult.Overloaded;
+        Append(EntryKind.Command, command);
+        return ProposeResult.Accepted;
+    }
+
+    /// <summary>Records that a caller on that member is waiting for the latest entry to commit.</summary>
+    public void MarkAwaited(MemberId member) => _table.Find(member)?.Awaited = _state.Log.Last.Index;
+
+    public ProposeResult ChangeMembership(Membership next)
+    {
+        if (_transfer.IsInProgress)
+            return ProposeResult.Transferring;
+        if (_state.Members.HasUncommitted || !HasCommittedInTerm)
+            return ProposeResult.ChangeInProgress;
+        if (!next.IsOneStepFrom(_state.Members.Effective) || !PromotesOnlyCaughtUp(next))
+            return ProposeResult.NotAllowed;
+        Append(EntryKind.Membership, MembershipCodec.Encode(next));
+        _state.Members.Append(_state.Log.Last.Index, next);
+        _table.Update();
+        _removals.Begin();
+        return ProposeResult.Accepted;
+    }
+
+    /// <param name="to">none selects the most up-to-date voter</param>
+    public ProposeResult Transfer(MemberId to)
+    {
+        if (_transfer.IsInProgress)
+            return ProposeResult.Transferring;
+        if (to == _state.Self)
+            return ProposeResult.Accepted;
+        var progress = to.IsNone ? _table.BestVoter(ElectionTicks) : _table.FindVoter(to);
+        if (progress is null)
+            return ProposeResult.NotAllowed;
+        _transfer.Begin(progress);
+        return ProposeResult.Accepted;
+    }
+
+    public void Read(MemberId from, ulong ticket) => _reads.Add(from, ticket);
+
+    public void OnAppendReply(Message.AppendReply reply)
+    {
+        if (_table.Find(reply.From) is not { } progress)
+            return;
+        progress.OnReply(Math.Min(reply.ReadRound, _round));
+        var hasAdvanced = _replication.OnReply(progress, reply);
+        _transfer.Advance();
+        _removals.OnReply(progress);
+        ConfirmReads();
+        if (hasAdvanced)
+            Commit();
+    }
+
+    public void OnSnapshotReply(Message.SnapshotReply reply)
+    {
+        if (_table.Find(reply.From) is not { } progress)
+            return;
+        progress.OnReply(0);
+        _replication.Snapshots.OnReply(progress, reply);
+    }
+
+    public void OnDurable()
+    {
+        _diskLag = 0;
+        Commit();
+    }
+
+    /// <summary>
+    /// The first entry to keep when compacting up to <paramref name="index"/>. Also keeps the entries needed by a
+    /// member that is receiving a snapshot or catching up, if they are few.
+    /// </summary>
+    public ulong KeepFrom(ulong index)
+    {
+        var needed = _replication.Snapshots.KeepFrom(index);
+        var isCheap = needed >= index
+            || _state.Log.CostBetween(needed - 1, index - 1) <= _state.Options.MaxUncommittedBytes;
+        return isCheap ? needed : index;
+    }
+
+    public void SendChunk(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership) =>
+        _replication.Snapshots.Send(read, bytes, total, membership);
+
+    /// <summary>
+    /// A leader that cannot read its snapshot takes a new one of the applied state. If that is unreadable too, it
+    /// steps down, because another leader may be able to bring the member up to date.
+    /// </summary>
+    public void OnUnreadable(SnapshotRead read)
+    {
+        if (_replication.Snapshots.TryRestart(read) || _state.IsSnapshotLost)
+            return;
+        if (_hasReplacedSnapshot)
+            TransferAndStepDown(StepDownCause.UnreadableSnapshot);
+        else
+            _state.OnSnapshotLost();
+        _hasReplacedSnapshot = true;
+    }
+
+    /// <summary>The connection broke and in-flight appends are lost, so replication returns to probing.</summary>
+    public void OnPeerLost(MemberId peer)
+    {
+        if (_table.Find(peer) is { State: ProgressState.Replicating } progress)
+            progress.Probe(progress.Match + 1);
+    }
+
+    private void Append(EntryKind kind, ReadOnlyMemory<byte> payload)
+    {
+        _state.Log.Append(new LogEntry(_state.Log.Last.Index + 1, _state.Term, kind, payload));
+        _uncommitted += RaftLog.CostOf(payload.Length);
+    }
+
+    /// <summary>
+    /// Advances the commit index. Only entries of the current term are committed by counting replicas: an older entry
+    /// on a quorum can still be overwritten until an entry of this term is committed after it.
+    /// </summary>
+    private void Commit()
+    {
+        var agreed = _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);
+        if (agreed <= _state.Commit || _state.Log.TermAt(agreed) != _state.Term)
+            return;
+        _uncommitted -= _state.Log.CostBetween(_state.Commit, agreed);
+        Invariant.Require(_uncommitted >= 0, "what is committed was counted when it came");
+        _state.CommitTo(agreed);
+        if (_removals.Expects(agreed))
+            _removals.OnCommitted(++_round);
+        if (!_state.Members.HasUncommitted && !_state.IsVoter)
+            TransferAndStepDown(StepDownCause.NoLongerVoter);
+    }
+
+    /// <summary>Sends the final commit index, transfers leadership to the best voter, and steps down.</summary>
+    private void TransferAndStepDown(StepDownCause cause)
+    {
+        Send();
+        if (_table.BestVoter(ElectionTicks) is { } successor)
+            _state.Outbox.Send(new Message.TimeoutNow(_state.Self, successor.Id, _state.Term));
+        _state.StepDown(cause);
+    }
+
+    private void ConfirmReads()
+    {
+        if (_reads.IsConfirming)
+            _reads.Confirm(_table.QuorumValue(_round, static progress => progress.AckedRound));
+    }
+
+    /// <summary>A lagging voter would delay commits, so a promoted learner must be within one append.</summary>
+    private bool PromotesOnlyCaughtUp(Membership next) => next.Members
+        .Where(member => member.Votes && !_state.Members.Effective.IsVoter(member.Id))
+        .All(member => IsCaughtUp(member.Id));
+
+    private bool IsCaughtUp(MemberId id)
+    {
+        if (_table.Find(id) is not { State: ProgressState.Replicating } progress
+            || progress.SilentTicks >= ElectionTicks)
+            return false;
+        var last = _state.Log.Last.Index;
+        return progress.Match >= _state.Log.Base.Index
+            && last - progress.Match <= (ulong)_state.Options.MaxAppendEntries
+            && _state.Log.CostBetween(progress.Match, last) <= _state.Options.MaxAppendBytes;
+    }
+}
