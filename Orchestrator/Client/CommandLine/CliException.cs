@@ -5,7 +5,8 @@ namespace Orchestrator.Client.CommandLine;
 /// <param name="message">one sentence without a full stop</param>
 /// <param name="where">the address, flag or object concerned; null if <paramref name="message"/> names it</param>
 /// <param name="fix">a suggested command or a hint; null if there is none</param>
-public sealed class CliException(int exitCode, string message, string? where = null, string? fix = null) : Exception(message)
+public sealed class CliException(int exitCode, string message, string? where = null, string? fix = null)
+    : Exception(message)
 {
     public int ExitCode { get; } = exitCode;
 

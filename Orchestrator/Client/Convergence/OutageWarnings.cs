@@ -25,6 +25,7 @@ internal static class OutageWarnings
     public static IEnumerable<string> Of(BackupRunDto run) =>
         run is { Operation: "restore", Phase: "stopping" } ? [SwitchoverWarning(run.Volume)] : [];
 
-    private static string SwitchoverWarning(string volume) => $"Warning: the tasks of volume {volume} may be down until the "
+    private static string SwitchoverWarning(string volume) =>
+        $"Warning: the tasks of volume {volume} may be down until the "
         + "managers return: once the switch to the new copy has begun, only a manager knows which copy is current.";
 }

@@ -35,8 +35,8 @@ internal static class ProgressEvaluator
         var total = service.IsGlobal ? current.Count : service.Desired;
         var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
         if (!service.IsGlobal)
-            AddEmptySlots(shown, slots[false].Select(tasks => FailureSummary(null, tasks)).Where(reason => reason.Length > 0)
-                .ToList(), total);
+            AddEmptySlots(shown, slots[false].Select(tasks => FailureSummary(null, tasks))
+                .Where(reason => reason.Length > 0).ToList(), total);
         var done = current.Count(tasks => IsDone(service, tasks));
         return new ServiceProgress(shown, done, total)
         {

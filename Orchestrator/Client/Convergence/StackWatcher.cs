@@ -62,8 +62,8 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
                 throw Superseded(removedName);
             if (_status is null && removedName is not null)
                 throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
-            _last =
-                [.. trackers.Where(pair => seen.ContainsKey(pair.Key)).Select(pair => Evaluate(seen[pair.Key], pair.Value))];
+            _last = [.. trackers.Where(pair => seen.ContainsKey(pair.Key))
+                .Select(pair => Evaluate(seen[pair.Key], pair.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
             if (_status is null ? _last.Any(service => service.HasFailed) : _status.State == DeploymentStatusDto.Failed)

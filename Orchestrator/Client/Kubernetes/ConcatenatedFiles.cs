@@ -24,7 +24,8 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         foreach (var warning in attempt.All)
             problems.Warning(warning.Location, warning.Text);
         if (SeparatorInLastValue().Match(text) is { Success: true } dashes)
-            problems.Warning(joined.LocationOf(dashes.Index), "the --- at the end of this line is part of the value: if "
+            problems.Warning(joined.LocationOf(dashes.Index),
+                "the --- at the end of this line is part of the value: if "
                 + "it separates two files, add a final newline to the first");
         return documents;
     }

@@ -34,7 +34,8 @@ public static partial class ManifestReader
         {
             var location = new SourceLocation(file, 0);
             if (content.Length > SourceFiles.MaxBytes)
-                throw problems.Fatal(location, $"the file is too large: the limit is {SourceFiles.MaxBytes} bytes. Split "
+                throw problems.Fatal(location,
+                    $"the file is too large: the limit is {SourceFiles.MaxBytes} bytes. Split "
                     + "it into several files in one folder");
             if ((total += content.Length) > SourceFiles.MaxCombinedBytes)
                 throw problems.Fatal(

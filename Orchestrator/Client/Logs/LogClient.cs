@@ -16,7 +16,8 @@ internal static class LogClient
         };
         var path = ApiQuery.With(
             ApiQuery.Path(collection, target.Name, "/logs"), ("stdout", "1"), ("stderr", "1"),
-            ("follow", selection.Follow ? "1" : null), ("since", selection.Since), ("until", selection.Until), ("grep", selection.Grep),
+            ("follow", selection.Follow ? "1" : null), ("since", selection.Since), ("until", selection.Until),
+            ("grep", selection.Grep),
             ("regex", selection.Regex), ("timestamps", selection.Timestamps ? "1" : null), ("tail", selection.Tail),
             ("task", selection.Task), ("details", details ? "1" : null), ("container", selection.Container),
             ("all-containers", selection.AllContainers ? "1" : null));

@@ -32,7 +32,8 @@ internal static class LogView
     ];
 
     public static async Task<int> ShowAsync(
-        Invocation run, LogTarget target, LogSelection selection, IReadOnlyList<ServiceDto> services, CancellationToken ct)
+        Invocation run, LogTarget target, LogSelection selection, IReadOnlyList<ServiceDto> services,
+        CancellationToken ct)
     {
         if (selection.SelectsContainers)
             await run.Api.RequirePodsAsync(selection.AllContainers ? AllContainers : ContainerFlag.Name, ct);

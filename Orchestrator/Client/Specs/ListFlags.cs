@@ -108,8 +108,8 @@ internal static class ListFlags
         new OrderedFlag<string>("host", "Entry in /etc/hosts, name:ip")
         {
             Section = FlagSection.Networking,
-            RemoveHelp = "a hosts entry by its name", Parse = text => [ResourceSyntax.ParseHost(text)], Key = text => text,
-            Matches = MatchesHost,
+            RemoveHelp = "a hosts entry by its name", Parse = text => [ResourceSyntax.ParseHost(text)],
+            Key = text => text, Matches = MatchesHost,
             Get = spec => spec.Container().Hosts, Set = (spec, list) => spec.Container().Hosts = list,
         },
     ];

@@ -5,7 +5,8 @@ namespace Orchestrator.Client.Stacks;
 /// <summary>Docker's syntax of <c>--security-opt</c> and <c>security_opt</c>.</summary>
 internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string appArmorProfile = "")
 {
-    public const string Syntax = "no-new-privileges, seccomp=default|unconfined|FILE, apparmor=default|unconfined|NAME, "
+    public const string Syntax =
+        "no-new-privileges, seccomp=default|unconfined|FILE, apparmor=default|unconfined|NAME, "
         + "label=disable or label=user|role|type|level:VALUE";
 
     public const string AllCapabilities = "ALL";

@@ -38,7 +38,9 @@ internal static class WarningReport
         var first = duplicates[0];
         if (duplicates.Length == 1)
             return [first.ToString()];
-        var count = duplicates.Length == 2 ? "(and in 1 other place)" : $"(and in {duplicates.Length - 1} other places)";
+        var count = duplicates.Length == 2
+            ? "(and in 1 other place)"
+            : $"(and in {duplicates.Length - 1} other places)";
         var text = first.Subject.Length == 0 ? $"{first.Text} {count}" : $"{first.Subject} {count}: {first.Detail}";
         var others = duplicates.Skip(1).Select(w => w.Subject.Length == 0 ? $"{w.Location}" : w.Subject).Distinct()
             .ToList();

@@ -47,7 +47,9 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
             try
             {
                 var isWatched = isRead && !isLast;
-                response = await (isWatched ? FetchWithWatchdogAsync(request, host, token, ct) : FetchAsync(request, ct));
+                response = await (isWatched
+                    ? FetchWithWatchdogAsync(request, host, token, ct)
+                    : FetchAsync(request, ct));
                 failure = await ManagerFailure.OfAsync(host, response, ct);
             }
             catch (Exception e) when (ManagerFailure.IsTransportError(e) && !ct.IsCancellationRequested)

@@ -89,7 +89,8 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private ScalingDecision FromMetrics(ScalingInput input)
     {
         var (now, current) = (input.Now, input.Current);
-        ImmutableArray<MetricVerdict> metrics = [.. input.Readings.Select(reading => reading.Evaluate(policy, current))];
+        ImmutableArray<MetricVerdict> metrics =
+            [.. input.Readings.Select(reading => reading.Evaluate(policy, current))];
         var measured = metrics.Select(metric => metric.Replicas).DefaultIfEmpty().Max();
         var lacksData = metrics.Any(metric => metric.Problem.Length > 0);
         var decision = new ScalingDecision

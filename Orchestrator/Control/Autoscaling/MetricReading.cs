@@ -57,7 +57,9 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
         var count = Measured + Missing + (ratio > 1 ? unready : 0);
         var assumed = ratio > 1 ? 0 : Missing * Math.Max(Target.Value, Target.IsPercent ? 100 : 0);
         var damped = (Total + assumed) / count / Target.Value;
-        return IsTolerated(damped, policy) || (damped > 1) != (ratio > 1) ? current : DesiredReplicas(damped, count, current);
+        return IsTolerated(damped, policy) || (damped > 1) != (ratio > 1)
+            ? current
+            : DesiredReplicas(damped, count, current);
     }
 
     /// <summary>A metric above its target never lowers the count, and one below it never raises it.</summary>

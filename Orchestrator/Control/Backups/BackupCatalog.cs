@@ -25,7 +25,9 @@ public sealed class BackupCatalog(StateSnapshot state)
     /// <summary>The changes that remove a policy and end its backups. A restore continues.</summary>
     public IEnumerable<Change> Remove(BackupPolicy policy) => Runs.SelectMany(runs => runs)
         .Where(run => PolicyOf(run.Namespace, run.Volume)?.Key == policy.Key && (run.IsFinished || !run.IsRestore))
-        .Select(run => run.IsFinished ? Change.Delete(run) : Change.Update(run with { Error = "the policy was removed" }))
+        .Select(run => run.IsFinished
+            ? Change.Delete(run)
+            : Change.Update(run with { Error = "the policy was removed" }))
         .Prepend(Change.Delete(policy));
 
     public static string Describe(string ns, string volume) =>

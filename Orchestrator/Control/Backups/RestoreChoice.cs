@@ -90,7 +90,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
         if (LaterSuspect(chosen) is { } suspect)
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
-                + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, or {good}");
+                + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
+                + $"or {good}");
         if (DivergedSnapshot(chosen) is { } diverged)
             throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
                 + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {good}");

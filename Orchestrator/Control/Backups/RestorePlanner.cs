@@ -105,7 +105,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             throw StorageException.Invalid(
                 $"the backups of {template} are dumps: give the command that reads one (--command)");
         options.RequireFormat(Formats.DataSafety, "restores into a slot template");
-        if (_catalog.Runs[BackupPolicy.KeyOf(ns, template)].Any(other => other is { IsRestore: true, IsFinished: false }))
+        if (_catalog.Runs[BackupPolicy.KeyOf(ns, template)]
+            .Any(other => other is { IsRestore: true, IsFinished: false }))
             throw StorageException.InUse($"volume {template} is already being restored");
         run = run with
         {

@@ -42,7 +42,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         _ => null,
     };
 
-    public static string MultipleCopiesError(string volume) => $"volume {volume} has a separate copy on several nodes, and "
+    public static string MultipleCopiesError(string volume) =>
+        $"volume {volume} has a separate copy on several nodes, and "
         + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     public ImmutableArray<Change> Wait(string reason) =>
@@ -142,7 +143,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
                 Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
             BackupPhase.Saving when Members.Length > 1 => [Change.Update(done)],
             BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
-            BackupPhase.Restoring when run.CopiesFiles => CopyProblemOf(run) is { } problem ? Fail(problem) : BeginLoad(),
+            BackupPhase.Restoring when run.CopiesFiles =>
+                CopyProblemOf(run) is { } problem ? Fail(problem) : BeginLoad(),
             BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
             BackupPhase.Importing => EndRestore([done]),
             BackupPhase.Pruning => Release(BackupPhase.Succeeded, Members.Select(Pruned)),
@@ -154,7 +156,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
                 .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
-            return member.WithWarning(result.Warning) with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
+            return member.WithWarning(result.Warning)
+                with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
         }
     }
 

@@ -163,7 +163,9 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         {
             // The request's repository overrides the policy's, also for other volumes with the same repository.
             var partnerRepo = _catalog.PolicyOf(run.Namespace, partner)?.Settings.Repository;
-            var repository = partnerRepo is null || partnerRepo.Location == policyRepo?.Location ? run.Settings.Repository : partnerRepo;
+            var repository = partnerRepo is null || partnerRepo.Location == policyRepo?.Location
+                ? run.Settings.Repository
+                : partnerRepo;
             var call = new StepCall(repository, Request(ResticOperation.List, partner));
             yield return call;
             _listings.Add(new(partner, repository, call.Result));

@@ -26,7 +26,8 @@ internal static class AccessRules
         {
             var merged = Merge(spec, earlier, option, prefersEarlier);
             if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec))
-                merged = ForwardAuthOptions.Aggregate(merged, (next, other) => Merge(next, earlier, other, prefersEarlier));
+                merged = ForwardAuthOptions.Aggregate(
+                    merged, (next, other) => Merge(next, earlier, other, prefersEarlier));
             spec = merged;
         }
         return spec;

@@ -42,7 +42,8 @@ internal static class DomainRollback
             spec = WithLabels(spec, last, label => label == HttpOptions.Ports.Label);
         if (!hasDomains)
             return spec;
-        spec = WithLabels(spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
+        spec = WithLabels(
+            spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
         var items = RouteOptions.Scoped.Of(spec).RemoveAll(IsBackendTls);
         if (items.Length < RouteOptions.Scoped.Of(spec).Length || RouteOptions.Scoped.Of(last).Any(IsBackendTls))
             spec = ScopedOptions.WithItems(spec, items.Concat(RouteOptions.Scoped.Of(last).Where(IsBackendTls)));
@@ -83,7 +84,8 @@ internal static class DomainRollback
     private static bool IsPolicy(string label) =>
         ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);
 
-    private static ServiceSpec WithLabels(ServiceSpec spec, ServiceSpec source, Func<string, bool> isRestored) => spec with
+    private static ServiceSpec WithLabels(
+        ServiceSpec spec, ServiceSpec source, Func<string, bool> isRestored) => spec with
     {
         Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(isRestored))
             .SetItems(source.Labels.Where(label => isRestored(label.Key))),

@@ -151,8 +151,8 @@ public static class RouteTakeovers
     public static string PathOf(string name) => name[HostOf(name).Length..];
 
     /// <summary>A program without a health check counts as running before it listens.</summary>
-    private static bool Listens(ServiceRollout rollout) =>
-        rollout.Tasks.TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
+    private static bool Listens(ServiceRollout rollout) => rollout.Tasks
+        .TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
     /// <summary>A service without domains of its own also serves its former routes that have no owner.</summary>
     private static IEnumerable<HttpRoute> FormerRoutesOf(StateSnapshot state, Service service) =>

@@ -56,7 +56,8 @@ internal static class JobTasks
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
         var slots = tasks.Select(task => task.Slot)
             .Concat(plan.CompletedSlots.Where(done => done.Run == run.Number).Select(done => done.Number)).ToHashSet();
-        var capacity = (int)Math.Min(mode.Concurrency, Scaling.MaxNewTasks) - tasks.Count(task => !task.Status.State.IsTerminal());
+        var capacity = (int)Math.Min(mode.Concurrency, Scaling.MaxNewTasks)
+            - tasks.Count(task => !task.Status.State.IsTerminal());
         var free = Enumerable.Range(1, (int)Math.Min(mode.TotalCompletions, int.MaxValue))
             .Where(slot => !slots.Contains(slot)).Take(capacity);
         Replacement.Fill(plan, free.Select(slot => new TaskSlot(run.Number, slot, null)), run.Template);

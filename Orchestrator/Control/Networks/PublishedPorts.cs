@@ -102,7 +102,8 @@ public static class PublishedPorts
     private static PortConflict InUse(Service desired, PortConfig port, Service owner, string usage) =>
         owner.Namespace != desired.Namespace
             ? new(port, $"port '{port.Published}' is already in use by a service of another namespace as {usage}")
-            : new(port, $"port '{port.Published}' is already in use by service '{owner.Spec.Name}' ({owner.Id}) as {usage}",
+            : new(port,
+                $"port '{port.Published}' is already in use by service '{owner.Spec.Name}' ({owner.Id}) as {usage}",
                 owner.Spec.Name);
 
     private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>

@@ -23,7 +23,8 @@ public static class ServiceClaims
         var ports = state.Service(desired.Id)?.IngressPorts ?? [];
         if (problem is not null)
             return false;
-        if (!KeepsMovedPorts(view, desired) && !PublishedPorts.TryChoose(state.Unscoped, desired, out ports, out problem))
+        if (!KeepsMovedPorts(view, desired)
+            && !PublishedPorts.TryChoose(state.Unscoped, desired, out ports, out problem))
             return false;
         if (!TryFindAddresses(state, desired, out var addresses, out problem)
             || !TryFindPrimaryAddresses(state, desired, addresses, out var primary, out problem))

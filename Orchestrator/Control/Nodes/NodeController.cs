@@ -69,7 +69,8 @@ public sealed class NodeController : IController
         if (context.State.Level < Formats.Lifecycle)
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
-        var kept = tasks.Where(task => task.Eviction is { IsDrain: true } && !NodeFitness.IsDrained(context.State, task))
+        var kept = tasks
+            .Where(task => task.Eviction is { IsDrain: true } && !NodeFitness.IsDrained(context.State, task))
             .Select(task => Change.Update(StopPermit.CancelMove(task) with { Meta = task.Meta.Touched(context.Now) }));
         if (node.Spec.Availability != Availability.Drain)
             return kept;

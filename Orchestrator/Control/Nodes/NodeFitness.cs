@@ -114,7 +114,8 @@ public static class NodeFitness
     {
         if (LeavesLast(plan.State, task))
             return true;
-        if (plan.State.Level < Formats.Lifecycle || task.PinnedNode is not null || task.Status.State != TaskState.Running)
+        if (plan.State.Level < Formats.Lifecycle || task.PinnedNode is not null
+            || task.Status.State != TaskState.Running)
             return false;
         if (DrainEvictionOf(task) is not { } eviction)
             return true;

@@ -121,7 +121,8 @@ internal sealed class QueueRun
     {
         if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old)
             return false;
-        var wasUpdated = old.Revision != task.Revision && old.Desired > TaskState.Complete && old.Eviction?.Preemptor is null;
+        var wasUpdated = old.Revision != task.Revision && old.Desired > TaskState.Complete
+            && old.Eviction?.Preemptor is null;
         if (!wasUpdated || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + Handover)))
             return false;
         var freed = Demand.Of(_state.SpecOf(old));

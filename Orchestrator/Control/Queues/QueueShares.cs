@@ -108,8 +108,9 @@ public sealed class QueueShares
         }
     }
 
-    private static long AmountOf(ResourceGuarantee guarantee, long capacity) =>
-        guarantee.IsRelative ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.FullShare) : guarantee.Amount;
+    private static long AmountOf(ResourceGuarantee guarantee, long capacity) => guarantee.IsRelative
+        ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.FullShare)
+        : guarantee.Amount;
 
     private long Implied(QueueShare queue, long total) => queue.Settings.Guarantees
         .Where(item => item.Amount > 0 && Capacity.GetValueOrDefault(item.Resource) > 0)

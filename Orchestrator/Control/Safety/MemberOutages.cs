@@ -83,7 +83,8 @@ internal static class MemberOutages
     /// <summary>Failure counts outlast a recovery, so they matter only if the latest run has crashed.</summary>
     private static bool CannotRecover(StateSnapshot state, ServiceTask desired, ServiceTask[] tasks)
     {
-        if (Restarts.IsFinal(state, desired) || desired.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
+        if (Restarts.IsFinal(state, desired)
+            || desired.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
         var latest = tasks.Where(t => HasWorked(t) || TaskEnds.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
         return desired.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !HasWorked(latest);

@@ -23,7 +23,8 @@ internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> i
         if (_reasons.TryGetValue(service, out var known))
             return known;
         var members = state.TasksOf(service).Values.Where(task => task.Desired <= TaskState.Running).ToArray();
-        var primaries = members.Where(task => Primaries.PassesProbe(state, task)).Select(task => task.SlotKey).ToHashSet();
+        var primaries = members.Where(task => Primaries.PassesProbe(state, task))
+            .Select(task => task.SlotKey).ToHashSet();
         var standby = Array.Find(members, task => !primaries.Contains(task.SlotKey) && isPending(task));
         return _reasons[service] = standby is null ? null : $"the primary stops after {state.NameOf(standby)}";
     }

@@ -64,8 +64,8 @@ public sealed class StopPermit
     /// <summary>For a task that has ended, or that a permit has evicted.</summary>
     public static ServiceTask Retire(ServiceTask task)
     {
-        Invariant.Require(
-            task.Status.State.IsTerminal() || task.Eviction is { IsGraceful: false }, "a live task needs a permit to stop");
+        Invariant.Require(task.Status.State.IsTerminal() || task.Eviction is { IsGraceful: false },
+            "a live task needs a permit to stop");
         return task.Desired < TaskState.Shutdown ? task with { Desired = TaskState.Shutdown } : task;
     }
 

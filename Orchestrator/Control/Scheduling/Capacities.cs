@@ -7,7 +7,9 @@ public static class Capacities
     /// Subtracts the system reservation and applies the overcommit. Without either, returns the resources unchanged.
     /// </summary>
     public static NodeResources Of(NodeDescription node, double overcommit) =>
-        overcommit <= 0 && node.Reserved is { NanoCpus: 0, MemoryBytes: 0 } ? node.Resources : Adjusted(node, overcommit);
+        overcommit <= 0 && node.Reserved is { NanoCpus: 0, MemoryBytes: 0 }
+            ? node.Resources
+            : Adjusted(node, overcommit);
 
     private static NodeResources Adjusted(NodeDescription node, double overcommit) => node.Resources with
     {

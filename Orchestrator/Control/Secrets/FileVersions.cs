@@ -59,8 +59,8 @@ public static class FileVersions
         ServiceFiles.MapReferences(spec, use => use with { Id = new FileId(use.Name) });
 
     /// <summary>Deletes the old versions that only these revisions referenced.</summary>
-    public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> deleted) =>
-        Expired(state, deleted.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(use => use.Id), deleted);
+    public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> deleted) => Expired(
+        state, deleted.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(use => use.Id), deleted);
 
     /// <param name="released">the versions that the deleted revisions name</param>
     /// <param name="deleted">revisions of services or stacks</param>

@@ -49,7 +49,8 @@ internal static class GlobalTasks
         var mayUpdate = hasNode || progress.Policy.FailureAction == FailureAction.Continue;
         // The budget counts a new task as unavailable only once it is stored.
         var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldWriter(task));
-        var isUpdating = plan.Active.Except(excluded).Any(task => progress.IsUpdating(task) && !WaitsForOldWriter(task));
+        var isUpdating = plan.Active.Except(excluded)
+            .Any(task => progress.IsUpdating(task) && !WaitsForOldWriter(task));
         var allowance =
             isUpdating ? 0 : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))

@@ -217,8 +217,8 @@ public static class Revisions
     /// <param name="service">the service before the change</param>
     /// <param name="template">the target template revision</param>
     public static UpdateStatus InitialStatus(
-        StateSnapshot state, Service service, ulong template, UpdateState updateState, string message, DateTimeOffset now,
-        UpdateReason reason)
+        StateSnapshot state, Service service, ulong template, UpdateState updateState, string message,
+        DateTimeOffset now, UpdateReason reason)
     {
         var status = FormatRules.ToStore(
             new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Level);

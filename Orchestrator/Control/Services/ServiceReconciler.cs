@@ -23,7 +23,9 @@ public static class ServiceReconciler
         var (id, plan, history) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
         var progress = new UpdateProgress(plan, service);
         // Changes to the service itself are committed alone; its tasks are reconciled afterwards.
-        var serviceChanges = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.FailureChanges();
+        var serviceChanges = service.Spec.Mode.IsJob
+            ? JobRuns.Advance(plan, service, history)
+            : progress.FailureChanges();
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
         if (OneShots.AwaitedBy(context.State, service) is not null)

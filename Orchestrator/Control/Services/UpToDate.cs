@@ -16,8 +16,8 @@ public sealed class UpToDate(StateSnapshot state, Service service)
 
     /// <summary>Unlike <see cref="Includes"/>, false for an old pod that the strategy OnDelete keeps.</summary>
     public bool RunsTemplate(ServiceTask task) => task.Revision == service.TemplateRevision
-        || (IsEquivalent(task) && (task.Status.State.IsTerminal() || (task.NodeId is { } id && state.Node(id) is { } node
-            && PlacementFit.Allows(node, service.Spec))));
+        || (IsEquivalent(task) && (task.Status.State.IsTerminal()
+            || (task.NodeId is { } id && state.Node(id) is { } node && PlacementFit.Allows(node, service.Spec))));
 
     /// <summary>The task's old constraints no longer apply, because the current spec allows the node.</summary>
     public static bool MayStay(StateSnapshot state, ServiceTask task, Node node) =>
@@ -31,7 +31,8 @@ public sealed class UpToDate(StateSnapshot state, Service service)
     private bool IsEquivalent(ServiceTask task)
     {
         if (!_isEquivalent.TryGetValue(task.Revision, out var isEquivalent))
-            _isEquivalent.Add(task.Revision, isEquivalent = state.Revision(service.Id, service.TemplateRevision) is { } newest
+            _isEquivalent.Add(task.Revision,
+                isEquivalent = state.Revision(service.Id, service.TemplateRevision) is { } newest
                 && TemplateIdentity.AreEquivalent(state.SpecOf(task), newest.Spec)
                 && Attachments(state.SpecOf(task)).SequenceEqual(Attachments(newest.Spec))
                 && (state.Level >= Formats.DataSafety || HaveSameAliasesAndPorts(state.SpecOf(task), newest.Spec)));

@@ -192,8 +192,8 @@ internal sealed class UpdateProgress
     {
         var isCanary = KeepsOldTasks && task.Revision == _service.TemplateRevision
             && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null });
-        var isBesideOldTask = isCanary
-            && _plan.Active.Any(other => other.SlotKey == task.SlotKey && CanRunBesideCanary(other) && !IsOutdated(other));
+        var isBesideOldTask = isCanary && _plan.Active
+            .Any(other => other.SlotKey == task.SlotKey && CanRunBesideCanary(other) && !IsOutdated(other));
         return isBesideOldTask ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey;
     }
 
@@ -308,7 +308,8 @@ internal sealed class UpdateProgress
     /// <returns>null unless the update has failed</returns>
     private string? FailureReason()
     {
-        if (_missingNode is not null && _plan.IsDue(_startedAt!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
+        if (_missingNode is not null
+            && _plan.IsDue(_startedAt!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
             return $"because {_missingNode}";
         if (_status!.State == UpdateState.Updating && _plan.Active.Any(HasLostItsPredecessor)
             && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec)))
@@ -449,7 +450,8 @@ internal sealed class UpdateProgress
                 + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
                 + ServiceOptions.UpdateDeadline.Of(_service.Spec));
         var start = UnreadySince(task);
-        return _plan.IsDue((start > _startedAt ? start : _startedAt!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+        return _plan.IsDue(
+            (start > _startedAt ? start : _startedAt!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
     }
 
     /// <summary>The start of the task's deadline. Restart delays and waits for lower slots do not count.</summary>
@@ -470,8 +472,8 @@ internal sealed class UpdateProgress
     };
 
     /// <summary>The slot's update is incomplete. A task that has ended is complete if it is not restarted.</summary>
-    private bool IsUnfinished(ServiceTask task) =>
-        !IsNodeBlocked(task) && (!_upToDate.Includes(task) || (!task.Status.IsServing && !Restarts.IsFinal(_plan.State, task)));
+    private bool IsUnfinished(ServiceTask task) => !IsNodeBlocked(task)
+        && (!_upToDate.Includes(task) || (!task.Status.IsServing && !Restarts.IsFinal(_plan.State, task)));
 
     private Change SetStatus(UpdateStatus status) => Change.Update(_service with
     {

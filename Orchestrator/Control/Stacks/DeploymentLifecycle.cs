@@ -61,7 +61,7 @@ public static class DeploymentLifecycle
         return [.. history.Store(next)];
     }
 
-    /// <summary>The state with <see cref="SyncHistory"/> applied. The leader records other commands with a delay.</summary>
+    /// <summary>The state with <see cref="SyncHistory"/> applied. The leader records other commands later.</summary>
     public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack)
     {
         var state = context.State;
@@ -70,7 +70,7 @@ public static class DeploymentLifecycle
         return StateStore.After(state, new() { Changes = SyncHistory(context, stack) }, out _)!.In(state.Scope!);
     }
 
-    /// <summary>Records a deployment or rollback that is already applied. Call <see cref="SyncHistory"/> first.</summary>
+    /// <summary>Records an already applied deployment or rollback. Call <see cref="SyncHistory"/> first.</summary>
     /// <param name="request">the new revision with its deployment, but without its number and objects</param>
     public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision request)
     {

@@ -123,7 +123,8 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         if (task.Status.Restarts > 0)
             return task.Meta.UpdatedAt + Monitor;
         var longestRun = _state.TasksOf(service.Id).Values
-            .Where(other => other.SlotKey == task.SlotKey && other.Revision == task.Revision && TaskEnds.HasFailed(other))
+            .Where(other => other.SlotKey == task.SlotKey && other.Revision == task.Revision
+                && TaskEnds.HasFailed(other))
             .Select(other => other.Meta.UpdatedAt - other.RunningSince).Where(run => run < Defaults.StableRun).Max();
         var margin = Monitor > StableTime ? Monitor : StableTime;
         return (task.RunningSince ?? task.Meta.UpdatedAt) + (longestRun ?? TimeSpan.Zero) + margin;

@@ -37,7 +37,8 @@ public sealed class EventLog
 
     public static EventLog Of(EventImage image) => new(image.Events.ToArray(), image.LastDropped, image.LastDroppedAt);
 
-    public EventImage ToImage() => new() { Events = [.. _events], LastDropped = LastDropped, LastDroppedAt = LastDroppedAt };
+    public EventImage ToImage() =>
+        new() { Events = [.. _events], LastDropped = LastDropped, LastDroppedAt = LastDroppedAt };
 
     /// <summary>Appends events, and drops those beyond the age or count limit.</summary>
     public EventLog With(IReadOnlyList<ClusterEvent> appended)

@@ -46,7 +46,8 @@ internal static class EventRules
             : describeUpdate(old, next);
         var value = next ?? old;
         batch.Add(change.Table, action, change.Key,
-            details.Add("name", value is null ? "" : name(value)).WithNamespace((value as INamespaced)?.Namespace ?? ""));
+            details.Add("name", value is null ? "" : name(value))
+                .WithNamespace((value as INamespaced)?.Namespace ?? ""));
     });
 
     public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,

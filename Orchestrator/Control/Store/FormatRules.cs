@@ -49,7 +49,8 @@ public static class FormatRules
         { Description.Networking.UnreachablePeers.IsEmpty: false } => Formats.Version05,
         { Description.Volumes: { } all } when all.Volumes.Any(
             vol => vol.Identity is { Successor: not null } or { Fork: not null }) => Formats.Version05,
-        { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => Formats.DataSafety,
+        { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) =>
+            Formats.DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => Formats.DataSafety,
         { Description.Networking.ProxyError.Length: > 0 } => Formats.Gateway,
         { Tls: not null } => Formats.Teams,
@@ -98,9 +99,11 @@ public static class FormatRules
     internal static int OfFile(TaskFile file) =>
         file.Driver is not null ? Formats.Plugins : TemplatedFiles.HasPodFields(file) ? Formats.Pods : Formats.Secrets;
 
-    internal static int OfGateway(GatewaySettings settings) => settings.Placement is null ? Formats.Gateway : Formats.DataSafety;
+    internal static int OfGateway(GatewaySettings settings) =>
+        settings.Placement is null ? Formats.Gateway : Formats.DataSafety;
 
-    internal static int OfIdentityProvider(IdentityProvider provider) => provider.AddsOfflineScope ? Formats.Version05 : Formats.Teams;
+    internal static int OfIdentityProvider(IdentityProvider provider) =>
+        provider.AddsOfflineScope ? Formats.Version05 : Formats.Teams;
 
     internal static int OfHook(Hook hook) => hook switch
     {
@@ -109,7 +112,8 @@ public static class FormatRules
         _ => Formats.Hooks,
     };
 
-    internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Formats.Networks : Formats.Volumes;
+    internal static int OfContainer(AttachedContainer container) =>
+        container.Names.IsEmpty ? Formats.Networks : Formats.Volumes;
 
     internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
     {
@@ -151,7 +155,8 @@ public static class FormatRules
         { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Formats.Pods,
         { Status.Detected: not null } => Formats.Gateway,
         { RunningSince: not null } or { PinnedNode: not null } or { Run: not 0 } => Formats.Lifecycle,
-        { Eviction.IsDrain: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Formats.Lifecycle,
+        { Eviction.IsDrain: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } =>
+            Formats.Lifecycle,
         { Status.Notice.Length: > 0 } => Formats.Images,
         { Addresses.IsEmpty: false } => Formats.Networks,
         _ => Formats.Lowest,

@@ -97,8 +97,8 @@ public static class StoredKinds
     public static readonly StoredKind<AccessSettings> Access =
         new(Table.AccessSettings, "access setting", Formats.Teams);
 
-    public static readonly StoredKind<IdentityProvider> IdentityProviders =
-        new(Table.IdentityProviders, "identity provider", Formats.Teams) { FieldFormat = FormatRules.OfIdentityProvider };
+    public static readonly StoredKind<IdentityProvider> IdentityProviders = new(
+        Table.IdentityProviders, "identity provider", Formats.Teams) { FieldFormat = FormatRules.OfIdentityProvider };
 
     public static readonly StoredKind<ServiceAccount> ServiceAccounts =
         new(Table.ServiceAccounts, "service account", Formats.Teams);

@@ -21,7 +21,8 @@ internal static class VolumeMoveEvents
         };
         if (action is null)
             return;
-        var attributes = StringMap.Empty.Add("from", move.SourceName).Add("to", move.TargetName).WithNamespace(move.Namespace);
+        var attributes = StringMap.Empty.Add("from", move.SourceName).Add("to", move.TargetName)
+            .WithNamespace(move.Namespace);
         if (move.Message.Length > 0)
             attributes = attributes.Add("message", move.Message);
         foreach (var name in move.Volumes.Select(EngineNames.DisplayName))

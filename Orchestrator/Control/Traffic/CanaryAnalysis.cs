@@ -77,7 +77,8 @@ public static class CanaryAnalysis
         ];
     }
 
-    internal static CanaryVerdict Evaluate(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
+    internal static CanaryVerdict Evaluate(
+        StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
     {
         var (spec, canary) = (service.Spec, evidence.Total.Canary);
         var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));

@@ -65,8 +65,8 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         {
             var host = node.Description.Hostname;
             var noun = copies.Exists(copy => copy.IsActive) ? "a newer copy of volume" : "volume";
-            var reason = $"{noun} {EngineNames.DisplayName(name)} may be on node {host}, which has not connected since the "
-                + "cluster was restored";
+            var reason = $"{noun} {EngineNames.DisplayName(name)} may be on node {host}, which has not connected "
+                + "since the cluster was restored";
             if (!node.IsDown)
                 return reason;
             if (!failsOver && !copies.Exists(copy => WasResetWithout(node, copy)))

@@ -117,7 +117,8 @@ public static class VolumeHolds
 
     /// <summary>The operation that holds the copy is gone or over.</summary>
     public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Hold is { } hold
-        && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation) is null or IVolumeOperation { IsFinished: true };
+        && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation)
+            is null or IVolumeOperation { IsFinished: true };
 
     private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
         VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)

@@ -66,7 +66,8 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         if (state.Volumes.StartingWith($"{name}/").Any())
             return RefusalForSpare(name, isUnknown);
         return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
-            ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: remove the service first"
+            ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: "
+                + "remove the service first"
             : null;
     }
 
@@ -77,8 +78,8 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         var mayBeNewest = isUnknown
             || state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive && IsUnavailable(row.Value));
         return mayBeNewest && ByName[name].FirstOrDefault() is { } service
-            ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}, and this copy may have its "
-                + "newest available data: see swarmnet doctor"
+            ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}, and this copy may "
+                + "have its newest available data: see swarmnet doctor"
             : null;
     }
 

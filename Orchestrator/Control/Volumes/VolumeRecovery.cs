@@ -163,7 +163,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     {
         var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
         foreach (var task in tasks.Where(task => task.Desired <= TaskState.Complete))
-            _evictions.TryAdd(task.Key, Change.Update(permit.Evict(task, $"volume {copy.DisplayName} has a newer copy")));
+            _evictions.TryAdd(
+                task.Key, Change.Update(permit.Evict(task, $"volume {copy.DisplayName} has a newer copy")));
     }
 
     private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;

@@ -73,7 +73,8 @@ public sealed class WriterGate
     /// </summary>
     private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared) => old.ServiceId == task.ServiceId
         ? !isShared
-        : (old.NodeId ?? old.PinnedNode) == task.NodeId || (!isShared && (old.PinnedNode is null || task.PinnedNode is null));
+        : (old.NodeId ?? old.PinnedNode) == task.NodeId
+            || (!isShared && (old.PinnedNode is null || task.PinnedNode is null));
 
     /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
     public static bool MayRun(ServiceTask task) => task.IsReleased && !task.Status.State.IsTerminal();

@@ -26,8 +26,8 @@ public sealed record ImageConfig(ReadOnlyMemory<byte> Bytes, ImagePlatform Platf
                 : [];
             if (layers.Length > MaxLayers || !layers.All(ImageName.IsDigest))
                 throw new InvalidDataException($"an image must list at most {MaxLayers} layers, each by its digest");
-            return new ImageConfig(
-                bytes, new ImagePlatform(Token(root, "architecture"), Token(root, "os"), Token(root, "variant")), layers);
+            return new ImageConfig(bytes,
+                new ImagePlatform(Token(root, "architecture"), Token(root, "os"), Token(root, "variant")), layers);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {

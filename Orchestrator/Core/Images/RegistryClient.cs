@@ -9,7 +9,8 @@ namespace Orchestrator.Core.Images;
 /// <summary>Queries image registries directly, without an engine.</summary>
 /// <param name="createHandler">creates the HTTP handler; called on the first request</param>
 /// <param name="insecure">all other registries require TLS</param>
-public sealed class RegistryClient(Func<HttpMessageHandler> createHandler, InsecureRegistries insecure, TimeProvider time)
+public sealed class RegistryClient(
+    Func<HttpMessageHandler> createHandler, InsecureRegistries insecure, TimeProvider time)
     : IDisposable
 {
     private const int MaxResolved = 256;

@@ -86,8 +86,8 @@ public static class LabelNames
     public static ImmutableArray<string> Generated { get; } =
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
-        ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull, DiskPressure,
-        Namespace, Service, Member, MemoryPressure, Inert, VolumeDiskPressure,
+        ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
+        DiskPressure, Namespace, Service, Member, MemoryPressure, Inert, VolumeDiskPressure,
     ];
 }
 

@@ -20,7 +20,8 @@ public static class TextFile
         for (var (offset, length) = (0, 0); offset < bytes.Length; offset += length)
         {
             if (Rune.DecodeFromUtf8(bytes[offset..], out _, out length) != OperationStatus.Done)
-                throw EncodingError(bytes[..offset].Count((byte)'\n'), $"byte 0x{bytes[offset]:X2} is not valid UTF-8 (the "
+                throw EncodingError(bytes[..offset].Count((byte)'\n'),
+                    $"byte 0x{bytes[offset]:X2} is not valid UTF-8 (the "
                     + "encoding may be Latin-1, Windows-1252 or similar)");
             if (bytes[offset] == 0)
                 throw EncodingError(

@@ -43,7 +43,9 @@ internal static class BackupFrame
     public static byte[]? Open(BackupKey key, ulong number, bool isLast, ReadOnlySpan<byte> sealedBytes)
     {
         var plain = new byte[sealedBytes.Length - AtRestCipher.TagSize];
-        return key.Cipher.TryOpen(Nonce(number), sealedBytes, plain, AssociatedData(key, number, isLast)) ? plain : null;
+        return key.Cipher.TryOpen(Nonce(number), sealedBytes, plain, AssociatedData(key, number, isLast))
+            ? plain
+            : null;
     }
 
     private static byte[] Nonce(ulong number)

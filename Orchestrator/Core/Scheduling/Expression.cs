@@ -31,7 +31,8 @@ public sealed record Expression(
 {
     /// <param name="key">the canonical key</param>
     internal string ToCanonical(string key, Func<string, string> canonicalize) => string.Join('\n',
-        [$"{key} {Operator} {IsSoft}", .. Values.Select(value => canonicalize(value.Text)).Order(StringComparer.Ordinal)]);
+        [$"{key} {Operator} {IsSoft}",
+            .. Values.Select(value => canonicalize(value.Text)).Order(StringComparer.Ordinal)]);
 }
 
 /// <param name="Position">the value's one-based index in the expression</param>

@@ -36,7 +36,8 @@ public static class CaRotations
                 WorkerToken = JoinToken.Create(next.Certificate, ids).Reveal(),
                 ManagerToken = JoinToken.Create(next.Certificate, ids).Reveal(),
             },
-            Successions = [.. cluster.Successions.TakeLast(KeptSuccessions - 1), current.SignSuccessor(next.CertificatePem)],
+            Successions =
+                [.. cluster.Successions.TakeLast(KeptSuccessions - 1), current.SignSuccessor(next.CertificatePem)],
             TagKey = TagSignature.StableKey(cluster),
         };
     }

@@ -81,7 +81,8 @@ public static class CertificateCheck
         return isValid;
     }
 
-    private static PeerException? OfValidity(X509Certificate2 leaf, X509Certificate2 ca, DateTimeOffset now, string owner)
+    private static PeerException? OfValidity(
+        X509Certificate2 leaf, X509Certificate2 ca, DateTimeOffset now, string owner)
     {
         var (leafValidity, caValidity) = (Validity.Of(leaf), Validity.Of(ca));
         var period = leafValidity.Contains(now) ? caValidity : leafValidity;

@@ -143,7 +143,8 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
         }
     }
 
-    public void WriteFile(string path, byte[] plaintext) => Write(plaintext, stored => DurableFile.Replace(path, stored));
+    public void WriteFile(string path, byte[] plaintext) =>
+        Write(plaintext, stored => DurableFile.Replace(path, stored));
 
     /// <param name="read">reads the file; called under the lock, because disabling discards the disk key</param>
     /// <exception cref="InvalidDataException">the file cannot be decrypted</exception>

@@ -37,7 +37,8 @@ public static class PemText
     public static PublicKey ReadRequestKey(string pem)
     {
         const string subject = "the certificate request";
-        var request = Read(pem, subject, text => CertificateRequest.LoadSigningRequestPem(text, HashAlgorithmName.SHA256));
+        var request = Read(
+            pem, subject, text => CertificateRequest.LoadSigningRequestPem(text, HashAlgorithmName.SHA256));
         using var key = request.PublicKey.GetECDsaPublicKey();
         if (key?.ExportParameters(false).Curve.Oid.Value != P256)
             throw new InvalidDataException($"{subject} has a key that is not ECDSA on P-256");

@@ -29,7 +29,8 @@ public sealed partial class WebCertificate : IDisposable
     private (DateTime, DateTime) _readAt;
 
     private WebCertificate(string certificate, string key, string? selfSignedName, TimeProvider time, ILogger logger) =>
-        (_certificatePath, _keyPath, _selfSignedName, _time, _logger) = (certificate, key, selfSignedName, time, logger);
+        (_certificatePath, _keyPath, _selfSignedName, _time, _logger) =
+            (certificate, key, selfSignedName, time, logger);
 
     /// <param name="certificate">path of a PEM file with the certificate and its intermediates</param>
     /// <param name="key">path of its key, PEM without a password</param>
@@ -65,7 +66,8 @@ public sealed partial class WebCertificate : IDisposable
         {
             if (_isTemporary && !_seal.IsLocked)
                 (_leaf, _isTemporary) = (null, false);
-            if (_selfSignedName is not null && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore))
+            if (_selfSignedName is not null
+                && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore))
                 EnsureSelfSigned();
             else if (!_isTemporary && ChangedAt() != _readAt)
                 Reload();

@@ -27,7 +27,8 @@ public static class ContainerTemplates
         var equals = entry.IndexOf('=', StringComparison.Ordinal);
         return equals < 0
             ? entry
-            : entry[..(equals + 1)] + ExpandField($"environment variable {entry[..equals]}", entry[(equals + 1)..], expand);
+            : entry[..(equals + 1)]
+                + ExpandField($"environment variable {entry[..equals]}", entry[(equals + 1)..], expand);
     }
 
     private static Mount MapMount(Mount mount, Func<string, string> expand) => mount with

@@ -54,9 +54,10 @@ public static class TemplateExpander
     /// <exception cref="TemplateException">the template is invalid, or refers to a missing value</exception>
     public static string ExpandFile(string text, TemplateContext context) => Render(text, context, isFile: true);
 
-    private static string Render(string text, TemplateContext context, bool isFile) => ContainerTemplates.HasAction(text)
-        ? new TemplateEvaluator<object>(new TaskTemplateData(context)).Render(Parse(text, isFile))
-        : text;
+    private static string Render(string text, TemplateContext context, bool isFile) =>
+        ContainerTemplates.HasAction(text)
+            ? new TemplateEvaluator<object>(new TaskTemplateData(context)).Render(Parse(text, isFile))
+            : text;
 
     /// <summary>
     /// Expands environment values, the hostname, and each mount's source, target, volume labels and driver option

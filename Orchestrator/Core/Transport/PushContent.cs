@@ -8,8 +8,8 @@ namespace Orchestrator.Core.Transport;
 /// <remarks>
 /// To abort a call, first end the body normally, then dispose the response. Doing both at once, or failing the body
 /// on a broken connection, may hold a lock inside the HTTP/2 client forever (seen on .NET 10.0.12), and disposing the
-/// response then never returns: see <see cref="CallWatchdog"/>. Also, a call whose response completed before it was read
-/// waits for the body and ignores its token. The body must therefore end as soon as the server stops reading it.
+/// response then never returns: see <see cref="CallWatchdog"/>. Also, a call whose response completed before it was
+/// read waits for the body and ignores its token. The body must therefore end as soon as the server stops reading it.
 /// </remarks>
 public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : HttpContent
 {

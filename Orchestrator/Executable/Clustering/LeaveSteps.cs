@@ -129,7 +129,8 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
     }
 
     /// <returns>the reason why the demotion was not stored; null on success</returns>
-    private static async Task<string?> TryDemoteAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
+    private static async Task<string?> TryDemoteAsync(
+        ManagerContext manager, ManagerReplica replica, CancellationToken ct)
     {
         try
         {

@@ -502,7 +502,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private void SetApiManager(RunningManager? manager) => Api.Manager = manager is null ? null : ContextOf(manager);
 
     private ManagerContext ContextOf(RunningManager manager) => new(
-        manager.Replica.Store, manager.Replica.Proposer, manager.Replica.Group, manager.Output, _context.Time, _context.Ids)
+        manager.Replica.Store, manager.Replica.Proposer, manager.Replica.Group, manager.Output,
+        _context.Time, _context.Ids)
     {
         History = manager.Replica.History,
         Plugins = _context.Plugins,

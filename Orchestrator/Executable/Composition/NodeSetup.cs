@@ -11,7 +11,8 @@ namespace Orchestrator.Executable.Composition;
 internal static class NodeSetup
 {
     /// <exception cref="ApiException">an address is malformed, or the user must specify one</exception>
-    public static AddressChoice ChooseAddresses(string listen, string advertise, HostContext context) => AsBadRequest(() =>
+    public static AddressChoice ChooseAddresses(
+        string listen, string advertise, HostContext context) => AsBadRequest(() =>
     {
         var requested = advertise.Length > 0 ? advertise : context.Options.Advertise;
         return AddressChoice.From(listen, requested, context.Options.Listen, AddressChoice.OfThisHost());

@@ -67,16 +67,17 @@ internal sealed class RunningManager : IAsyncDisposable
         IEndpointRouteBuilder routes, StateStore store, Func<RunningManager?> self, HostContext context)
     {
         var logger = context.Logging.For("Roles.RunningManager");
-        DispatchingEndpoints.Map(
-            routes, store, () => self()?._replica?.Dispatcher, () => self()?._replica?.LeaderAddress ?? "", context.Time);
+        DispatchingEndpoints.Map(routes, store,
+            () => self()?._replica?.Dispatcher, () => self()?._replica?.LeaderAddress ?? "", context.Time);
         LeaderEndpoint.Map(
             routes, (term, ct) => self()?._replica?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
         StreamEndpoint.Map(routes, () => self()?._streams);
         GroupEndpoints.Map(routes, () => self()?._replica?.Admission);
-        HistoryEndpoint.Map(routes, () => self()?._replica?.History, peer => self()?._replica?.IsManager(peer) ?? false);
+        HistoryEndpoint.Map(
+            routes, () => self()?._replica?.History, peer => self()?._replica?.IsManager(peer) ?? false);
         PeerEndpoint.Map(routes, () => self()?._replica?.Receiver, logger);
-        PeerLinksEndpoint.Map(
-            routes, () => self()?._replica?.Node.Status, peer => self()?._replica?.IsManager(peer) ?? false, context.Time);
+        PeerLinksEndpoint.Map(routes, () => self()?._replica?.Node.Status,
+            peer => self()?._replica?.IsManager(peer) ?? false, context.Time);
     }
 
     /// <summary>Listens on the cluster port, and then starts the Raft replica.</summary>

@@ -65,7 +65,8 @@ internal static class JobProblems
     private static Finding FindingOf(Service service, string what, string cause, string command)
     {
         var arguments = ServiceProblems.ArgumentsOf(service);
-        return new Finding(Severity.Warn, "jobs", $"job {ServiceProblems.NameOf(service)} {what}", SanitizedText.Of(cause),
+        return new Finding(
+            Severity.Warn, "jobs", $"job {ServiceProblems.NameOf(service)} {what}", SanitizedText.Of(cause),
             $"see swarmnet {command} {arguments}, correct the cause, and run swarmnet service run {arguments}");
     }
 }

@@ -13,7 +13,8 @@ internal static class TrafficProblems
         var nodes = state.Nodes.Values
             .Where(node => node is { IsReady: true, Number: > 0, Description.Networking.Error.Length: 0 })
             .ToDictionary(node => node.Number);
-        var links = nodes.Values.SelectMany(node => node.Description.Networking!.UnreachablePeers.Where(nodes.ContainsKey)
+        var links = nodes.Values.SelectMany(node => node.Description.Networking!.UnreachablePeers
+            .Where(nodes.ContainsKey)
             .SelectMany(peer => new[] { (From: node.Number, To: peer), (From: peer, To: node.Number) }))
             .Distinct().ToLookup(link => link.From, link => link.To);
         var reported = new HashSet<int>();

@@ -60,7 +60,8 @@ internal sealed class CloneGuard(SessionsContext context)
             // The next call retries.
         }
 
-        bool IsExpired(Node node) => node.CloneAddress.Length > 0 && !_refused.ContainsKey((node.Id, node.CloneAddress));
+        bool IsExpired(Node node) =>
+            node.CloneAddress.Length > 0 && !_refused.ContainsKey((node.Id, node.CloneAddress));
     }
 
     private sealed record Attempts(DateTimeOffset First, DateTimeOffset Last);

@@ -66,7 +66,8 @@ internal static class NodeLiveness
             return beats with { ResumedAt = now };
         var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
-        if (beats.LastSeen.TryGetValue(beats.LocalNodeId, out var own) && own.At + timeout <= now && now < own.At + Grace)
+        if (beats.LastSeen.TryGetValue(beats.LocalNodeId, out var own)
+            && own.At + timeout <= now && now < own.At + Grace)
             return beats with { ResumedAt = now };
         var (responsive, overdue) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))

@@ -11,15 +11,16 @@ internal static class JoinProblems
     public static JoinException? Of(string manager, Exception error) => error switch
     {
         JoinException known => known,
-        _ when PeerException.FindIn(error) is { } peer => new JoinException(FailureOf(peer.Problem), peer.Message, error),
+        _ when PeerException.FindIn(error) is { } peer =>
+            new JoinException(FailureOf(peer.Problem), peer.Message, error),
         UriFormatException => new JoinException(
             JoinFailure.Unreachable,
             $"\"{manager}\" is not a valid manager address: expected an address such as 10.0.0.1:2377",
             error),
         OperationCanceledException => new JoinException(
             JoinFailure.Unreachable,
-            $"the manager at {manager} did not respond within {JoinClient.RequestTimeout.TotalSeconds:0} s: check the address, "
-            + "the port and the firewalls between the hosts",
+            $"the manager at {manager} did not respond within {JoinClient.RequestTimeout.TotalSeconds:0} s: "
+            + "check the address, the port and the firewalls between the hosts",
             error),
         HttpRequestException or IOException or InvalidDataException => new JoinException(
             JoinFailure.NotAManager, $"the server at {manager} did not respond as a manager: {error.Message}", error),

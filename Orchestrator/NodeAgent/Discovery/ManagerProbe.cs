@@ -58,7 +58,8 @@ internal sealed class ManagerProbe(TimeProvider time)
         },
         error.Message);
 
-    private async Task<T> WithTimeoutAsync<T>(string timeoutMessage, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    private async Task<T> WithTimeoutAsync<T>(
+        string timeoutMessage, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(ProbeTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);

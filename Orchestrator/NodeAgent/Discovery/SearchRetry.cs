@@ -26,7 +26,8 @@ internal sealed partial class SearchRetry(
         {
             var stamps = Stamps();
             var problem = await TryAsync(round, ct) ?? "";
-            if (problem.Length > 0 && isNeeded() && (problem != _problem || time.GetElapsedTime(logged) >= RelogInterval))
+            if (problem.Length > 0 && isNeeded()
+                && (problem != _problem || time.GetElapsedTime(logged) >= RelogInterval))
             {
                 LogFailed(action, problem);
                 logged = time.GetTimestamp();

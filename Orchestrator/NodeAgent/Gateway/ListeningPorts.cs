@@ -71,7 +71,8 @@ internal static class ListeningPorts
     }
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
-    public static IEnumerable<uint> ListeningIn(IEnumerable<string> table) => PortsOf(table, (state, _) => state == Listening);
+    public static IEnumerable<uint> ListeningIn(IEnumerable<string> table) =>
+        PortsOf(table, (state, _) => state == Listening);
 
     /// <inheritdoc cref="TableOf"/>
     private static HashSet<uint>? Find(int pid)

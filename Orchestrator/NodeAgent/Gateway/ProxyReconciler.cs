@@ -112,7 +112,8 @@ internal sealed partial class ProxyReconciler(
         {
             if (!_isRemoved)
                 Report(await ReconcileAsync(desired, ct));
-            QueueingProxies = _config.Services.Any(row => row.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
+            QueueingProxies =
+                _config.Services.Any(row => row.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {

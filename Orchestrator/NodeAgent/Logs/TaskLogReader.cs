@@ -27,8 +27,8 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Channel<LogLine>[] logs = [.. names.Select(_ => Channel.CreateBounded<LogLine>(LogSender.MaxWaiting))];
-        var reading = Task.WhenAll(names.Zip(
-            logs, (name, log) => log.Writer.CompleteAfterAsync(ReadOneAsync(task, name, options, log.Writer, stop.Token))));
+        var reading = Task.WhenAll(names.Zip(logs, (name, log) =>
+            log.Writer.CompleteAfterAsync(ReadOneAsync(task, name, options, log.Writer, stop.Token))));
         try
         {
             var merge = LogSender.Merge(options.Follow, agent.Clock);

@@ -74,7 +74,8 @@ public sealed record Attachment
 
     public override string ToString()
     {
-        var text = $"gate@{(HasDefaultRoute ? 1 : 0)} addr@{Address} gw@{Gateway} net@{Network} subnet@{Subnet} mtu@{Mtu}";
+        var text =
+            $"gate@{(HasDefaultRoute ? 1 : 0)} addr@{Address} gw@{Gateway} net@{Network} subnet@{Subnet} mtu@{Mtu}";
         if (Address6 is not null)
             text += $" addr6@{Address6} gw6@{Gateway6} subnet6@{Subnet6}";
         if (!ExtraSubnets.IsEmpty)

@@ -36,7 +36,7 @@ internal sealed record NetworkIntent(
 
 /// <summary>
 /// Reconciles the kernel's network configuration with the desired state. The "router" is the network namespace for
-/// overlay traffic. Calls must be serialized, except for the maintenance in <see cref="MaintainAsync"/>, which may be slow.
+/// overlay traffic. Calls must be serialized, except for <see cref="MaintainAsync"/>, which may be slow.
 /// </summary>
 internal sealed partial class NetworkReconciler : IDisposable
 {
@@ -91,7 +91,8 @@ internal sealed partial class NetworkReconciler : IDisposable
     private string _names = "";
     private DataLink? _link;
 
-    private NetworkReconciler(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
+    private NetworkReconciler(
+        NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
     {
         (_programs, _settings, _logger) = (programs, settings, logger);
         _firewall = new HostFirewall(programs, settings);
@@ -253,7 +254,8 @@ internal sealed partial class NetworkReconciler : IDisposable
     private bool IsRepairDue()
     {
         // HostForwarding waits for the engine during the boot, and nothing announces the end of that time.
-        var isBooting = Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.CheckInterval)).TotalMilliseconds;
+        var isBooting =
+            Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.CheckInterval)).TotalMilliseconds;
         return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsSettled();
     }
 
@@ -310,7 +312,8 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>Raises both MTUs if tasks could not use IPv6. The host then fragments the longest packets.</summary>
     private (int Device, int Task) MtusOf(int mtu, NetworkView view, IPAddress address)
     {
-        var taskMtu = DataLink.MtuOver(DataTransport.Encrypts(view) ? mtu - DataTransport.Overhead : mtu, address.AddressFamily);
+        var taskMtu = DataLink.MtuOver(
+            DataTransport.Encrypts(view) ? mtu - DataTransport.Overhead : mtu, address.AddressFamily);
         return _settings.HasIpv6 && taskMtu < MinIpv6Mtu ? (mtu + MinIpv6Mtu - taskMtu, MinIpv6Mtu) : (mtu, taskMtu);
     }
 

@@ -64,7 +64,8 @@ internal sealed record NetworkView
             Proxy = set.Proxy ?? before.Proxy,
             Certificates = before.Certificates.RemoveRange(set.RemovedCertificates)
                 .SetItems(set.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
-            RemovedTasks = [.. RemovedTasks.Concat(removed.Where(task => task.Node == set.Self)).TakeLast(MaxRemovedTasks)],
+            RemovedTasks =
+                [.. RemovedTasks.Concat(removed.Where(task => task.Node == set.Self)).TakeLast(MaxRemovedTasks)],
         };
     }
 

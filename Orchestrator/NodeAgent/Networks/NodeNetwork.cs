@@ -215,7 +215,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         ];
         await connector.JoinAsync(task, pid, joins, ct);
         var routed = Desired.View.Tasks.GetValueOrDefault(task.Value);
-        if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.HasDefaultRoute) is { } main)
+        if (routed is not { Nameservers.IsEmpty: true }
+            && joins.FirstOrDefault(join => join.HasDefaultRoute) is { } main)
             OnDisk(() => _namespaces.Add(task.Value, main.Address, pid));
     }
 
@@ -270,7 +271,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             DataPort = view.DataPort,
             DeviceMtu = work.DeviceMtu,
             TaskMtu = work.Mtu,
-            PeerPaths = await new ConnectivityCheck(_programs, _settings, work.Netns, _time).RunAsync(view, work.Mtu, ct),
+            PeerPaths = await new ConnectivityCheck(_programs, _settings, work.Netns, _time)
+                .RunAsync(view, work.Mtu, ct),
         };
     }
 
@@ -396,8 +398,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             {
                 // The other loops report and repair a broken router.
             }
-            Describe(before =>
-                before.UnreachablePeers.SequenceEqual(unreachable) ? before : before with { UnreachablePeers = unreachable });
+            Describe(before => before.UnreachablePeers.SequenceEqual(unreachable)
+                ? before
+                : before with { UnreachablePeers = unreachable });
         }
     }
 
@@ -517,12 +520,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void CompleteWaiting(bool changed, string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
+    private void CompleteWaiting(
+        bool changed, string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
     {
         foreach (var task in waiting)
             if (problem.Length > 0)
                 task.Done.TrySetException(new NetworkException(problem));
-            else if (_reconciler is { IsMaintained: true } work && ProxyConfigs.IsMeshReady(desired, work.Mesh, task.Task))
+            else if (_reconciler is { IsMaintained: true } work
+                && ProxyConfigs.IsMeshReady(desired, work.Mesh, task.Task))
                 task.Done.TrySetResult(work.Mtu);
         if (!Describe(problem.Length > 0 ? problem : _joinError) && changed)
             Changed();

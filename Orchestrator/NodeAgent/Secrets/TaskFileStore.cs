@@ -318,7 +318,8 @@ internal sealed class TaskFileStore(string root)
     private ImmutableArray<ReceivedFile> Contents(string kind, ImmutableArray<FileReference> references) =>
     [
         .. references.Select(file => new ReceivedFile(file, Volatile.Read(ref _received).GetValueOrDefault(file.Id)
-            ?? throw new RuntimeException(RuntimeFailure.Pending, $"waiting for a manager to send {kind} {file.Name}"))),
+            ?? throw new RuntimeException(
+                RuntimeFailure.Pending, $"waiting for a manager to send {kind} {file.Name}"))),
     ];
 
     private ImmutableArray<ReceivedFile> SecretContents(ContainerSpec container, TaskId task) =>

@@ -198,7 +198,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         var usage = context.Usage.Latest;
         var hello = new AgentHello
         {
-            Description = reported, Files = agent.Files.ReceivedIds, SupportsStreams = true, Tls = agent.Identity.Current.Tls,
+            Description = reported, Files = agent.Files.ReceivedIds, SupportsStreams = true,
+            Tls = agent.Identity.Current.Tls,
         };
         await SendAsync(stream, hello, ct);
         // Use the monotonic clock: setting the wall clock back would delay heartbeats until the node is marked down.

@@ -176,7 +176,8 @@ internal sealed partial class SessionLoop : IDisposable
     {
         try
         {
-            return await _watch.WaitForChangeAsync(manager, await session.Term.WaitAsync(lifetime.Token), lifetime.Token);
+            return await _watch.WaitForChangeAsync(
+                manager, await session.Term.WaitAsync(lifetime.Token), lifetime.Token);
         }
         finally
         {

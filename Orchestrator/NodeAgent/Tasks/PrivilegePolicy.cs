@@ -11,7 +11,7 @@ internal static class PrivilegePolicy
     public static AgentAbilities Allowed(AgentContext agent) =>
         RunsProcesses(agent) ? AgentAbilities.None : agent.Options.AllowedHostAccess;
 
-    /// <exception cref="RuntimeException">Rejected: the task must not run here; Pending: it has no token yet</exception>
+    /// <exception cref="RuntimeException">Rejected: the task must not run here; Pending: no token yet</exception>
     public static TaskPrivileges Grant(AgentContext agent, Assignment task)
     {
         var labels = task.ServiceLabels;
@@ -20,7 +20,8 @@ internal static class PrivilegePolicy
                 + "author lacks the permission \"use process-runtime\"");
         // The process runtime rejects these settings with a message of its own.
         if (!RunsProcesses(agent)
-            && HostAccessSetting.Format(HostAccessSetting.RequiredBy(labels) & ~Allowed(agent)) is { Length: > 0 } denied)
+            && HostAccessSetting.Format(HostAccessSetting.RequiredBy(labels) & ~Allowed(agent))
+                is { Length: > 0 } denied)
             throw new RuntimeException(RuntimeFailure.Rejected,
                 $"this node does not allow {denied}: start its daemon with {HostAccessSetting.Flag} {denied}");
         var isNonRoot = ContainerOptions.RunAsNonRoot.Read(labels);

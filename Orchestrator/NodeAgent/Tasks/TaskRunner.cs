@@ -49,7 +49,8 @@ internal sealed class TaskRunner(
     public void Assign(Assignment assignment) => ApplyCommand(view => view with { Task = view.Task.Merge(assignment) });
 
     /// <inheritdoc cref="TaskRecord.AfterPredecessor"/>
-    public void StartAfter(TaskRecord other) => ApplyCommand(view => view with { Task = view.Task.AfterPredecessor(other) });
+    public void StartAfter(TaskRecord other) =>
+        ApplyCommand(view => view with { Task = view.Task.AfterPredecessor(other) });
 
     /// <summary>Removes a task that the managers have deleted.</summary>
     public void Drop() => ApplyCommand(view => view with { Task = view.Task with { Dropped = true } });

@@ -42,7 +42,8 @@ internal sealed class TaskSeeds(AgentContext agent)
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 throw new RuntimeException(RuntimeFailure.Rejected,
-                    $"cannot put the uploaded files into volume {EngineNames.DisplayName(mount.Source)}: {e.Message}", e);
+                    $"cannot put the uploaded files into volume {EngineNames.DisplayName(mount.Source)}: {e.Message}",
+                    e);
             }
         }
         return blocked.Count == 0

@@ -108,7 +108,7 @@ internal sealed partial class Worker(
             outage.Apply(engine, runners, agent.Now);
     }
 
-    /// <summary>Reports that this node's tasks take no new connections, until <see cref="RejoinLoadBalancing"/>.</summary>
+    /// <summary>Reports that tasks here take no new connections, until <see cref="RejoinLoadBalancing"/>.</summary>
     /// <returns>false if no task here receives connections</returns>
     public bool LeaveLoadBalancing(string reason)
     {

@@ -113,7 +113,8 @@ internal static class ImportCommands
     {
         using var import = new ImportRun(run, PrepareFlags);
         var state = await import.ReadAsync(ct);
-        await ObjectImport.RunAsync(import, state, new ObjectPlan(state, NamedUnits(run)), CutoverPlan.General(state), ct);
+        await ObjectImport.RunAsync(
+            import, state, new ObjectPlan(state, NamedUnits(run)), CutoverPlan.General(state), ct);
         return ExitCode.Ok;
     }
 

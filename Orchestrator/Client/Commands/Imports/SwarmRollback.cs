@@ -4,8 +4,8 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Carries out a <see cref="SwarmRollbackPlan"/>, the rollback to Swarm. A claim marks this command as the only one that may
-/// change a Swarm service.
+/// Carries out a <see cref="SwarmRollbackPlan"/>, the rollback to Swarm. A claim marks this command as the only one
+/// that may change a Swarm service.
 /// </summary>
 internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbackPlan plan)
 {

@@ -11,7 +11,8 @@ internal static class VersionCommand
         Flags = [Flag.Format("json, or a template like '{{.Client.Version}}'", "-f")],
     };
 
-    public static string ClientVersion { get; } = typeof(VersionCommand).Assembly.GetName().Version?.ToString(3) ?? "unknown";
+    public static string ClientVersion { get; } =
+        typeof(VersionCommand).Assembly.GetName().Version?.ToString(3) ?? "unknown";
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {

@@ -200,7 +200,8 @@ internal sealed class ApplySteps
     {
         // A merged spec may refer to files that no translation has.
         var references = services.SelectMany(
-            service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Location)).ToList();
+            service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Location))
+                .ToList();
         var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
         return
         [

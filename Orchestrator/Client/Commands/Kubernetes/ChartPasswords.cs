@@ -16,7 +16,8 @@ internal static class ChartPasswords
         let user = ns.Stack.Services.FirstOrDefault(
             service => HasData(service.Spec) && service.Spec.SecretNames().Contains(file.Name))
         where user is not null
-        select new ComposeProblem(file.Location, $"secret {file.Name} gets a new value, but the data of {user.Spec.Name} "
+        select new ComposeProblem(file.Location,
+            $"secret {file.Name} gets a new value, but the data of {user.Spec.Name} "
             + "may need the old one. If the chart generates it at random, set it in the chart's values. To restore "
             + $"the old value, run: swarmnet secret rollback --namespace {ns.Namespace} {file.Name}",
             IsError: false);

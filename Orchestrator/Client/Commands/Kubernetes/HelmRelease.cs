@@ -42,13 +42,15 @@ internal sealed class HelmRelease
         if (!_isUnfinished)
             Plan = Plan with
             {
-                Secrets = KeepHookData(Plan.Secrets, state.Secrets), Configs = KeepHookData(Plan.Configs, state.Configs),
+                Secrets = KeepHookData(Plan.Secrets, state.Secrets),
+                Configs = KeepHookData(Plan.Configs, state.Configs),
             };
         if (!Plan.Services.Any(IsHookJob))
             return;
         _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
         _repeatsRelease = !_forcesUpgrade && deployed.Count > 0
-            && deployed.TrueForAll(service => service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
+            && deployed.TrueForAll(
+                service => service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
         if (_isUnfinished || _repeatsRelease)
             _action = HelmHook.Install;
         Plan = Plan with { Services = [.. Ordered()] };
@@ -122,7 +124,8 @@ internal sealed class HelmRelease
         && ServiceOptions.Schedule.Read(service.Spec.Labels).Length == 0;
 
     /// <summary>Keeps the data of existing hook files: charts use a hook to generate a password only once.</summary>
-    private ImmutableArray<PlannedFile> KeepHookData(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
+    private ImmutableArray<PlannedFile> KeepHookData(
+        ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
     {
         var names = existing.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return [.. planned.Select(file => IsKept(file) ? file with { Request = null } : file)];

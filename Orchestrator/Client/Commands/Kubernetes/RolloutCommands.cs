@@ -172,8 +172,8 @@ internal static class RolloutCommands
         var image = spec.Container().Image;
         spec.Task().ForceUpdate++;
         // Users restart a workload to get a tag's new image. A digest from the manifest is kept.
-        if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written && written == ImagePinning.StripDigest(image)
-            && written != image && !ImageFlags.MayBePreloaded(spec))
+        if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written
+            && written == ImagePinning.StripDigest(image) && written != image && !ImageFlags.MayBePreloaded(spec))
             await ImagePinning.PinAsync(run, spec, isNamed: false, auth: null, image, ct);
         await ServiceUpdateCalls.UpdateAsync(run, workload.Service, rollback: false, auth: null, ct);
         run.Out.WriteLine($"{workload.Name} restarted");

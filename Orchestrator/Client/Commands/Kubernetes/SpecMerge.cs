@@ -40,7 +40,8 @@ internal static class SpecMerge
 
     private static JsonArray? MergeItems(Func<JsonNode, string> key, JsonNode? live, JsonNode? before, JsonNode? after)
     {
-        var (current, old, desired) = (Items(live).ToLookup(key), Items(before).ToLookup(key), Items(after).ToLookup(key));
+        var (current, old, desired) =
+            (Items(live).ToLookup(key), Items(before).ToLookup(key), Items(after).ToLookup(key));
         var merged = new JsonArray(
         [
             .. Items(live).Where(item => !old.Contains(key(item)) || desired.Contains(key(item)))

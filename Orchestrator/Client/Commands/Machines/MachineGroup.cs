@@ -117,7 +117,8 @@ internal sealed class MachineGroup : IDisposable
                 ? _filePassword
                 : throw new CliException(ExitCode.Failed, $"sudo refused the password in {PasswordFlag}");
         var previous = failures == 0 ? _typedPassword : null;
-        var typed = _run.Context.ReadSecret($"{(failures > 0 ? "Wrong password. " : "")}sudo password for {machine.Name}"
+        var typed = _run.Context.ReadSecret(
+            $"{(failures > 0 ? "Wrong password. " : "")}sudo password for {machine.Name}"
             + (previous is null ? ": " : " (Enter repeats the previous one): "));
         return _typedPassword = (typed is "" ? previous : typed) ?? throw new CliException(
             ExitCode.Failed, "sudo needs a password", null, $"Enter it at a terminal, or use {PasswordFlag}.");

@@ -72,7 +72,8 @@ internal static class DrainWatcher
 
     /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
     internal static bool Remains(TaskDto task, NodeDto node) =>
-        !TerminalStates.Contains(task.Status.State) && !(node.Status.State == "down" && TerminalStates.Contains(task.DesiredState ?? ""));
+        !TerminalStates.Contains(task.Status.State)
+        && !(node.Status.State == "down" && TerminalStates.Contains(task.DesiredState ?? ""));
 
     /// <summary>Lists the number of remaining tasks and, per service, why one of them still runs.</summary>
     private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> tasks, CancellationToken ct)

@@ -16,7 +16,8 @@ internal static class ExplanationText
     {
         var unlisted = causes.ToDictionary(cause => cause.Failure.TaskId, StringComparer.Ordinal);
         foreach (var task in service.Failing ?? [])
-            WriteFailing(run, task, service.Name, unlisted.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
+            WriteFailing(
+                run, task, service.Name, unlisted.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
         if (service.FailingTasks > service.Failing?.Count)
             run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
         foreach (var task in service.Unready ?? [])
@@ -102,7 +103,8 @@ internal static class ExplanationText
         {
             null => "  The restart policy allows no further restart. To start the task again: "
                 + $"swarmnet service update --force {service}",
-            { } retryAt when retryAt > run.Now => $"  Next attempt in {Ages.Describe(retryAt - run.Now).ToLowerInvariant()}",
+            { } retryAt when retryAt > run.Now =>
+                $"  Next attempt in {Ages.Describe(retryAt - run.Now).ToLowerInvariant()}",
             _ => $"  The replacement task is {task.State}",
         });
         if (task.TaskId is { } id)

@@ -44,7 +44,8 @@ internal static class PodImages
         Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
     {
         var image = member.ContainerSpec?.Image;
-        var (mainRegistry, registry) = (ImagePinning.RegistryOf(spec.Container().Image), ImagePinning.RegistryOf(image));
+        var (mainRegistry, registry) =
+            (ImagePinning.RegistryOf(spec.Container().Image), ImagePinning.RegistryOf(image));
         if (registry != mainRegistry && mainRegistry is not null
             && await new CredentialStore(run.Context).FindAsync(mainRegistry, ct) is { } found)
         {

@@ -115,7 +115,8 @@ internal static class StackConflicts
         .Join(found, file => file.Name, item => item.Spec.Name, (file, item) => (file, other: item.Spec.Name),
             StringComparer.OrdinalIgnoreCase)
         .Where(pair => pair.other != pair.file.Name)
-        .Select(pair => Error(pair.file.Location, $"{kind} {pair.file.Name} differs from the existing {pair.other} only "
+        .Select(pair => Error(pair.file.Location,
+            $"{kind} {pair.file.Name} differs from the existing {pair.other} only "
             + "in case: keep that spelling, or remove the existing one first"));
 
     private static string RenameHint(StackPlan plan) => plan.IsFromManifests

@@ -21,7 +21,8 @@ internal sealed class StackDeployment
     {
         (_steps, _last) = (steps, [.. last]);
         _parts = [.. steps.Select(ns => new StackRequests(ns))];
-        var namespaceOf = steps.Zip(_parts).SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
+        var namespaceOf = steps.Zip(_parts)
+            .SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
     }
 

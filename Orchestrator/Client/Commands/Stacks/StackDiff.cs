@@ -94,7 +94,8 @@ internal static class StackDiff
         if (step.Before is null)
         {
             output.WriteLine($"{Added} service {step.Name}: "
-                + TextFormat.Image(step.Wanted.TaskTemplate?.ContainerSpec?.Image, inFull: false) + PlacementNote(step));
+                + TextFormat.Image(step.Wanted.TaskTemplate?.ContainerSpec?.Image, inFull: false)
+                + PlacementNote(step));
             return;
         }
         if (step.Change is not { } change)

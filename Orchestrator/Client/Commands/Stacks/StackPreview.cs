@@ -10,7 +10,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class StackPreview
 {
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
-    public static async Task<NamespaceStep> CreateAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
+    public static async Task<NamespaceStep> CreateAsync(
+        Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
         plan = await LegacyHostAccess.OmitAsync(run, plan, ct);
         plan = await StackPaths.KeepSourcesAsync(run, plan, ct);

@@ -217,7 +217,8 @@ internal sealed class StackRequests
         return new(Run, step.Before is null ? "create service" : "update service", step.Name, SendAsync)
         {
             Lines = [line], RegistryAuth = step.RegistryAuth,
-            Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec, IsForced = step.IsForced,
+            Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec,
+            IsForced = step.IsForced,
             Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
             After = [.. updates, .. Prerequisites(step)],
         };

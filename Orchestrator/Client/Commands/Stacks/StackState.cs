@@ -45,7 +45,8 @@ internal sealed record StackState
             Networks = await run.Api.ListNetworksAsync(null, ct),
             Secrets = await FilesAsync(run, TaskFileClient.Secret, plan.Secrets, ct),
             Configs = await FilesAsync(run, TaskFileClient.Config, plan.Configs, ct),
-            Names = usesPodsOrNames ? await RequireNamesAsync(run, ct) : prunes ? await TryListNamesAsync(run, null, ct) : [],
+            Names = usesPodsOrNames ? await RequireNamesAsync(run, ct)
+                : prunes ? await TryListNamesAsync(run, null, ct) : [],
         };
         state = await state.CompareSecretsAsync(run, plan, ct);
         var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0

@@ -36,7 +36,8 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
         var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());
         T result = default!;
         CliException? lastError = null, fatalError = null;
-        var isDone = await new Poller(clock, RetryInterval, run.Error.WriteLine) { Limit = TimeLeft }.UntilAsync(TryAsync, ct);
+        var isDone = await new Poller(clock, RetryInterval, run.Error.WriteLine) { Limit = TimeLeft }
+            .UntilAsync(TryAsync, ct);
         _waited += TimeSpan.FromSeconds((long)clock.GetElapsedTime(start).TotalSeconds);
         if (fatalError is not null)
             throw fatalError;

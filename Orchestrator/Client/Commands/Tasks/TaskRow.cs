@@ -37,8 +37,8 @@ internal static class TaskRows
         run.Out.Flush();
         foreach (var group in rows.Where(row => !row.Previous && row.Task.Status.Notice is not null)
             .GroupBy(row => row.Task.Status.Notice))
-            run.Error.WriteLine(
-                $"Note: {group.First().Name}{(group.Count() > 1 ? $" and {group.Count() - 1} more" : "")}: {group.Key}");
+            run.Error.WriteLine($"Note: {group.First().Name}"
+                + $"{(group.Count() > 1 ? $" and {group.Count() - 1} more" : "")}: {group.Key}");
     }
 
     /// <param name="indent">mark earlier tasks of a slot, which only makes sense under the newest</param>

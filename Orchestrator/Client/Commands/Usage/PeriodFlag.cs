@@ -9,7 +9,8 @@ internal static class PeriodFlag
     private const string Name = "--period";
 
     public static Option Of(string defaultValue) =>
-        Flag.Text(Name, $"Length of the most recent history to read, from 1m to 14d (default {defaultValue})", "duration");
+        Flag.Text(
+            Name, $"Length of the most recent history to read, from 1m to 14d (default {defaultValue})", "duration");
 
     /// <returns>seconds; null without the flag</returns>
     public static ulong? Read(Invocation run) => run.Parse(Name, Parse);

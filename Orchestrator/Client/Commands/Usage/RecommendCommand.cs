@@ -99,7 +99,9 @@ internal static class RecommendCommand
     }
 
     private static IEnumerable<string> NotesOf(RecommendationDto rec) =>
-        rec is { Proposed: not null, Obstacle: { } reason } ? rec.Notes.Append($"Cannot be applied: {reason}.") : rec.Notes;
+        rec is { Proposed: not null, Obstacle: { } reason }
+            ? rec.Notes.Append($"Cannot be applied: {reason}.")
+            : rec.Notes;
 
     private static string DurationOf(long seconds) => seconds switch
     {

@@ -7,7 +7,8 @@ namespace Orchestrator.Client.Kubernetes.Schema;
 /// <summary>A value of a manifest, which may be absent. Its type was checked by <see cref="SchemaCheck"/>.</summary>
 /// <param name="owner">the kind and name of the object</param>
 /// <param name="location">the source location of the value, or of the nearest parent that exists</param>
-internal sealed class Field(YamlValue? value, SourceLocation location, string owner, string path, ManifestProblems problems)
+internal sealed class Field(
+    YamlValue? value, SourceLocation location, string owner, string path, ManifestProblems problems)
 {
     public YamlValue? Value => value;
 

@@ -20,9 +20,11 @@ internal sealed class ManifestProblems
 
     public bool WasSkipped(YamlValue value) => _skipped.Contains(value);
 
-    public void Error(SourceLocation location, string subject, string text) => _problems.Error(location, $"{subject}: {text}");
+    public void Error(SourceLocation location, string subject, string text) =>
+        _problems.Error(location, $"{subject}: {text}");
 
-    public void Warn(SourceLocation location, string subject, string text) => _problems.Warning(location, subject, text);
+    public void Warn(SourceLocation location, string subject, string text) =>
+        _problems.Warning(location, subject, text);
 
     /// <returns>the warnings</returns>
     /// <exception cref="ComposeException">there are errors</exception>

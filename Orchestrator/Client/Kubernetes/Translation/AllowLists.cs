@@ -73,7 +73,8 @@ internal static class AllowLists
         var pods = LabelSelector.Of(peer["podSelector"]);
         if (peer["namespaceSelector"].Exists)
         {
-            var nsLabels = set.Find("Namespace", set.Namespace)?.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
+            var nsLabels = set.Find("Namespace", set.Namespace)?.Labels
+                ?? ImmutableSortedDictionary<string, string>.Empty;
             var labels = nsLabels.SetItem("kubernetes.io/metadata.name", set.Namespace);
             if (!LabelSelector.Of(peer["namespaceSelector"]).Matches(labels))
             {

@@ -27,8 +27,8 @@ internal static class ContainerProbes
     }
 
     private static (long Delay, long Period, long Timeout, long Failures) Timing(Field probe) =>
-        (OrDefault(probe["initialDelaySeconds"], 0), OrDefault(probe["periodSeconds"], 10), OrDefault(probe["timeoutSeconds"], 1),
-            OrDefault(probe["failureThreshold"], 3));
+        (OrDefault(probe["initialDelaySeconds"], 0), OrDefault(probe["periodSeconds"], 10),
+            OrDefault(probe["timeoutSeconds"], 1), OrDefault(probe["failureThreshold"], 3));
 
     /// <summary>Kubernetes treats 0 as an absent value.</summary>
     private static long OrDefault(Field field, long fallback) => field.Number is > 0 and var number ? number : fallback;

@@ -87,7 +87,8 @@ internal static class PodAutoscalers
     private static string? OfResource(Field resource, Workload workload)
     {
         var name = resource["name"].Text!;
-        if (Either(resource["target"]["averageUtilization"], resource["targetAverageUtilization"]).Number is { } percent)
+        if (Either(resource["target"]["averageUtilization"], resource["targetAverageUtilization"]).Number
+            is { } percent)
         {
             if (name == "cpu" || workload.Service.TaskTemplate!.Resources?.Reservations?.MemoryBytes > 0)
                 return $"{name}={percent}%";

@@ -51,7 +51,8 @@ internal static class PodTranslation
         _ = pod["os"]["name"]; // the schema allows only linux
     }
 
-    private static PodContainerDto TranslateAuxiliary(ContainerTranslation translation, Field container, ContainerRole role)
+    private static PodContainerDto TranslateAuxiliary(
+        ContainerTranslation translation, Field container, ContainerRole role)
     {
         var options = new OptionSet();
         var resources = ContainerResources.Of(container["resources"]);

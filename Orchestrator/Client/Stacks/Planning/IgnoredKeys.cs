@@ -7,7 +7,8 @@ internal static class IgnoredKeys
     private const string NotNeeded = "no replacement is needed";
     private const string OwnNamespaces = "each task has its own namespaces";
 
-    private const string ConfigureOnNodes = "configure this in the Docker engine of suitable nodes, and place the service on "
+    private const string ConfigureOnNodes =
+        "configure this in the Docker engine of suitable nodes, and place the service on "
         + "them with deploy: { placement: { constraints: [node.labels.NAME==VALUE] } }";
 
     private static readonly (string Key, string Advice)[] All =

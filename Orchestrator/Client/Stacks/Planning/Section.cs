@@ -119,7 +119,8 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
                 continue;
             }
             if (PlainScalars.IsRewritten(text))
-                problems.Warning(text.Location, $"{PathOf(key)}.{entry.Key}", "the value is used as written, although Docker "
+                problems.Warning(text.Location, $"{PathOf(key)}.{entry.Key}",
+                    "the value is used as written, although Docker "
                     + "Compose would read it as a number, a Boolean or a date, and print it differently: quote it");
             yield return KeyValuePair.Create(entry.Key, text);
         }

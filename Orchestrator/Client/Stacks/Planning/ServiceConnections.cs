@@ -86,9 +86,11 @@ internal sealed class ServiceConnections
         }
         if (!ListsNetworks(service)
             && stack.Networks.Use(StackNetworks.Default, service.Location, service.Path) is { } defaultName)
-            attachments.Add(Attach(defaultName, key, null, stack.Services.Aliases.Of(key, StackNetworks.Default), null));
+            attachments.Add(
+                Attach(defaultName, key, null, stack.Services.Aliases.Of(key, StackNetworks.Default), null));
         foreach (var duplicates in attachments.GroupBy(entry => entry.Target).Where(group => group.Count() > 1))
-            service.Error(Networks, $"{duplicates.Count()} entries refer to the network {duplicates.Key}: keep only one");
+            service.Error(Networks,
+                $"{duplicates.Count()} entries refer to the network {duplicates.Key}: keep only one");
         return [.. attachments.OrderBy(attachment => attachment.Target, StringComparer.Ordinal)];
     }
 

@@ -10,8 +10,8 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// </summary>
 internal sealed class ServiceDeployment(Section service)
 {
-    private readonly Section _deploy =
-        service.Child("deploy") ?? new Section(new YamlMap([], service.Location), service.PathOf("deploy"), service.Problems);
+    private readonly Section _deploy = service.Child("deploy")
+        ?? new Section(new YamlMap([], service.Location), service.PathOf("deploy"), service.Problems);
 
     public Section Section => _deploy;
 

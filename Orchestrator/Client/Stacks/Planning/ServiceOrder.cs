@@ -64,7 +64,8 @@ internal static class ServiceOrder
             options.Ignore("restart", "a service keeps running when its dependency restarts");
             options.Close();
             // A task's own init containers and sidecars always start first.
-            if (stack.Services.OwnerOf(other) is { } owner && stack.Services.Enabled.GetValueOrDefault(owner) == service)
+            if (stack.Services.OwnerOf(other) is { } owner
+                && stack.Services.Enabled.GetValueOrDefault(owner) == service)
                 continue;
             if (stack.Services.ProblemOf(other) is not { } problem)
                 yield return stack.Naming.HostNameOf(other) + (condition switch

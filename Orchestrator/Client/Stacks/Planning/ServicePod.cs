@@ -29,7 +29,8 @@ internal static class ServicePod
             return null;
         var containers = Sort(members, owner).Select(member => Plan(member, builtImage, stack)).ToList();
         foreach (var duplicates in members.GroupBy(member => member.Name).Where(group => group.Count() > 1))
-            duplicates.Last().Service.Error(Key, $"another container of {owner} has the name {Excerpt.Of(duplicates.Key)}");
+            duplicates.Last().Service.Error(
+                Key, $"another container of {owner} has the name {Excerpt.Of(duplicates.Key)}");
         return new PodDto { Containers = containers };
     }
 

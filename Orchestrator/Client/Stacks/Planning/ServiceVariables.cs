@@ -13,7 +13,8 @@ internal static class ServiceVariables
             pair => pair.Key,
             pair => pair.Value.IsNull ? project.Inherit(service, pair.Key, pair.Value.Location) : pair.Value.Text);
         var values = new SortedDictionary<string, string?>(StringComparer.Ordinal);
-        foreach (var (name, value) in FromFiles(service, EnvFile, project, inline).Where(pair => pair.Value is not null))
+        foreach (var (name, value) in FromFiles(service, EnvFile, project, inline)
+            .Where(pair => pair.Value is not null))
             values[name] = value;
         foreach (var (name, value) in inline)
             values[name] = value;

@@ -23,7 +23,8 @@ internal static class SingleHostAssumptions
                 + $"which changes with each task: add hostname: {service.Key}");
         var unattachable = networks.Where(network => network.Request is { Attachable: false })
             .Select(network => network.Name).ToList();
-        foreach (var service in services.Where(service => MayStartContainers(service) && IsOnlyOn(service, unattachable)))
+        foreach (var service in services
+            .Where(service => MayStartContainers(service) && IsOnlyOn(service, unattachable)))
             problems.Warning(service.Location, $"services.{service.Key}", "containers that it starts through Docker's "
                 + "socket cannot join its networks: if they must, give a new network attachable: true");
     }

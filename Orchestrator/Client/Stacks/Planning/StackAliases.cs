@@ -13,7 +13,8 @@ internal sealed partial class StackAliases
 
     public StackAliases(Section root, ServiceSelection services)
     {
-        var external = root.Children("networks").Where(network => ExternalName.Of(network.Value, network.Key) is not null)
+        var external = root.Children("networks")
+            .Where(network => ExternalName.Of(network.Value, network.Key) is not null)
             .Select(network => network.Key).ToArray();
         var uses = services.Enabled.SelectMany(pair =>
             OwnNames(pair.Key, pair.Value).Concat(LinkAliases(pair.Value, services, external)));

@@ -49,8 +49,10 @@ internal sealed class StackContents
                 AddReference(references, text.Text, text.Location, service, null);
             else if (service.Of(item, service.PathOf(_kind)) is { } part)
                 AddReference(references, part.Text("source") ?? "", part.LocationOf("source"), service, part);
-        foreach (var duplicates in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
-            service.Error(_kind, $"{duplicates.Count()} entries have the target {duplicates.Key}: give each a different target");
+        foreach (var duplicates in references.GroupBy(reference => reference.Target.Name)
+            .Where(group => group.Count() > 1))
+            service.Error(
+                _kind, $"{duplicates.Count()} entries have the target {duplicates.Key}: give each a different target");
         return [.. references.OrderBy(reference => reference.Name, StringComparer.Ordinal)];
     }
 
@@ -73,7 +75,8 @@ internal sealed class StackContents
         return (_paths.GetValueOrDefault(key), data);
     }
 
-    private void AddReference(List<NamedFile> files, string key, SourceLocation location, Section service, Section? options)
+    private void AddReference(
+        List<NamedFile> files, string key, SourceLocation location, Section service, Section? options)
     {
         var (target, uid, gid) = (options?.Text("target"), options?.Text("uid"), options?.Text("gid"));
         var mode = options is null ? null : FileModes.Of(options);

@@ -47,11 +47,13 @@ internal sealed class StackVolumes
             var (sources, location) = (stack.Project.Sources, section.LocationOf(BackupSection.CertificatesKey));
             var policy = new BackupSection(
                 section, key => stack.Secrets.NameInCluster(section.Text(key)!),
-                file => sources.ReadText(sources.FullPath(file, location.Source.Folder), location)).Read(volume.Name, name);
+                file => sources.ReadText(sources.FullPath(file, location.Source.Folder), location))
+                .Read(volume.Name, name);
             if (planned.Exists(other => other.Policy.Volume == policy.Volume))
                 section.Error($"volume {policy.Volume} already has a policy under another key: remove one of the two");
             if (!volume.IsExternal && !_mounted.Contains(volume.Name))
-                _problems.Warning(section.Location, $"{section.Path}: may have no effect: no service mounts this volume");
+                _problems.Warning(
+                    section.Location, $"{section.Path}: may have no effect: no service mounts this volume");
             planned.Add(new(policy, section.Location));
         }
         return [.. planned];

@@ -59,7 +59,8 @@ internal static class FileMerge
             if (entry.Value.Tag == MergeTag.Reset)
                 entries.Remove(entry.Key);
             else if (entries.TryGetValue(entry.Key, out var before))
-                entries[entry.Key] = entry with { Value = Merge(before.Value, entry.Value, ChildPath(path, entry.Key)) };
+                entries[entry.Key] =
+                    entry with { Value = Merge(before.Value, entry.Value, ChildPath(path, entry.Key)) };
             else
                 entries[entry.Key] = entry;
         return new YamlMap([.. entries.Values], upper.Location);
@@ -127,8 +128,8 @@ internal static class FileMerge
             upper.Location);
 
     private static YamlList Ports(YamlValue lower, YamlValue upper, string path) => WarnIfShorter(
-        MergeByKey(lower, upper, PortKey), MergeByKey(lower, upper, port => $"{PortKey(port)} {PortOf(port).Target}"), lower,
-        "published port");
+        MergeByKey(lower, upper, PortKey), MergeByKey(lower, upper, port => $"{PortKey(port)} {PortOf(port).Target}"),
+        lower, "published port");
 
     /// <param name="merged">the result under the rules of <c>docker stack deploy</c></param>
     /// <param name="byCompose">the result under the rules of Docker Compose</param>

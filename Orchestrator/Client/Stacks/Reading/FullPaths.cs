@@ -22,7 +22,8 @@ internal sealed class FullPaths(string folder)
 
     private YamlMap Rewrite(YamlMap map, string path) => new(
         [
-            .. map.Entries.Select(entry => entry with { Value = Rewrite(entry.Value, FileMerge.ChildPath(path, entry.Key)) }),
+            .. map.Entries.Select(
+                entry => entry with { Value = Rewrite(entry.Value, FileMerge.ChildPath(path, entry.Key)) }),
         ],
         map.Location) { Tag = map.Tag };
 

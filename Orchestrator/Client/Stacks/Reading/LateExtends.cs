@@ -26,7 +26,8 @@ internal static class LateExtends
                 if (!isAdded && BasesOf(entry.Key, section).All(name => definitions[name].SequenceEqual([section])))
                     continue;
                 late.Add(entry.Key);
-                problems.Warning(extends.Location, $"services.{Excerpt.Of(entry.Key)}.{Key}", "it is resolved after the "
+                problems.Warning(extends.Location, $"services.{Excerpt.Of(entry.Key)}.{Key}",
+                    "it is resolved after the "
                     + "files are merged, although Docker Compose would resolve it before: check the result with "
                     + "swarmnet stack config");
             }

@@ -13,14 +13,16 @@ internal static class MisplacedExtensions
     public static void WarnAtTopLevel(YamlMap file, ProblemList problems)
     {
         HashSet<YamlText>? used = null;
-        foreach (var entry in file.Entries.Where(entry => IsSwarmnetKey(entry.Key) && Interpolation.IsIgnored(entry.Key)))
+        foreach (var entry in file.Entries
+            .Where(entry => IsSwarmnetKey(entry.Key) && Interpolation.IsIgnored(entry.Key)))
         {
             used ??= file.Entries.Where(section => !Interpolation.IsIgnored(section.Key))
                 .SelectMany(section => ScalarsOf(section.Value))
                 .ToHashSet<YamlText>(ReferenceEqualityComparer.Instance);
             var scalars = ScalarsOf(entry.Value).ToArray();
             if (scalars.Length > 0 && !used.Overlaps(scalars))
-                problems.Warning(entry.KeyLocation, $"{Excerpt.Of(entry.Key)}: has no effect at the top level. {Advice}");
+                problems.Warning(
+                    entry.KeyLocation, $"{Excerpt.Of(entry.Key)}: has no effect at the top level. {Advice}");
         }
     }
 

@@ -41,7 +41,8 @@ internal sealed class ProjectReader(
         sources.Variables.TryAdd(file, Variables);
         var value = YamlReader.Read(text, file, problems);
         if (value is not YamlMap map)
-            throw problems.Fatal(value.Location, $"the file {(value.IsNull ? "is empty" : $"is {Excerpt.Kind(value)}")}: "
+            throw problems.Fatal(value.Location,
+                $"the file {(value.IsNull ? "is empty" : $"is {Excerpt.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
         MisplacedExtensions.WarnAtTopLevel(map, problems);
         return Variables.AreLiteral ? map : new Interpolation(Variables.Find, problems).Apply(map);
@@ -95,7 +96,8 @@ internal sealed class ProjectReader(
             if (section.Value is not YamlMap others || Interpolation.IsIgnored(section.Key))
                 continue;
             var local = model.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Location);
-            var seen = local.Entries.ToDictionary(entry => entry.Key, entry => entry.KeyLocation, StringComparer.Ordinal);
+            var seen = local.Entries.ToDictionary(
+                entry => entry.Key, entry => entry.KeyLocation, StringComparer.Ordinal);
             var added = new List<YamlEntry>();
             foreach (var entry in others.Entries)
                 if (!seen.TryGetValue(entry.Key, out var location))

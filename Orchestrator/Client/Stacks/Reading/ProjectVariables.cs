@@ -1,7 +1,8 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>Variables for interpolation. The caller's environment takes precedence over <c>.env</c>.</summary>
-internal sealed class ProjectVariables(Func<string, string?> environment, IReadOnlyDictionary<string, string?> fromFiles)
+internal sealed class ProjectVariables(
+    Func<string, string?> environment, IReadOnlyDictionary<string, string?> fromFiles)
 {
     public const string DefaultFile = ".env";
 

@@ -9,7 +9,8 @@ internal static class ShortForms
         var sign = text.Text.IndexOf('=', StringComparison.Ordinal);
         return sign < 0
             ? new YamlEntry(text.Text, text.Location, YamlText.Null(text.Location))
-            : new YamlEntry(text.Text[..sign], text.Location, new YamlText(text.Text[(sign + 1)..], true, text.Location));
+            : new YamlEntry(
+                text.Text[..sign], text.Location, new YamlText(text.Text[(sign + 1)..], true, text.Location));
     });
 
     /// <summary><c>[a, b]</c> as <c>{a: null, b: null}</c>; null as <see cref="Pairs"/>.</summary>

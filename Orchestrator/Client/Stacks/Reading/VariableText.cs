@@ -91,7 +91,8 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
     }
 
     private static FormatException Missing(string name, string reason) => new(
-        $"the variable {name} is required{(reason.Length > 0 ? $" ({reason})" : "")}: set it in the environment or in .env");
+        $"the variable {name} is required{(reason.Length > 0 ? $" ({reason})" : "")}: "
+        + "set it in the environment or in .env");
 
     private string Unset(string name, bool isUsed)
     {
@@ -112,7 +113,8 @@ internal sealed class VariableText(string text, Func<string, string?> valueOf, A
     {
         var start = _position;
         while (_position < text.Length
-            && (char.IsAsciiLetter(text[_position]) || text[_position] == '_' || (_position > start && char.IsAsciiDigit(text[_position]))))
+            && (char.IsAsciiLetter(text[_position]) || text[_position] == '_'
+                || (_position > start && char.IsAsciiDigit(text[_position]))))
             _position++;
         return text[start.._position];
     }

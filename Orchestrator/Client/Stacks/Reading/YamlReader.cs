@@ -244,8 +244,8 @@ internal sealed partial class YamlReader
                 entries.Add(added);
             else if (!(_allowsDuplicates && value is YamlText { Text: var text }
                 && text == (byKey[key.Text].Value as YamlText)?.Text))
-                _problems.Error(
-                    key.Location, $"duplicate key {key.Text}: first defined on line {byKey[key.Text].KeyLocation.Line}");
+                _problems.Error(key.Location,
+                    $"duplicate key {key.Text}: first defined on line {byKey[key.Text].KeyLocation.Line}");
         }
         foreach (var entry in merged.SelectMany(source => source.Entries))
             if (byKey.TryAdd(entry.Key, entry))

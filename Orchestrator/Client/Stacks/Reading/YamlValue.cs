@@ -52,7 +52,8 @@ internal sealed record YamlMap(ImmutableArray<YamlEntry> Entries, SourceLocation
         Entries.FirstOrDefault(entry => entry.Key == key)?.Value is { IsNull: false } value ? value : null;
 
     public YamlMap With(string key, YamlValue value) => new(
-        [.. Entries.Where(entry => entry.Key != key), new YamlEntry(key, value.Location, value)], Location) { Tag = Tag };
+        [.. Entries.Where(entry => entry.Key != key), new YamlEntry(key, value.Location, value)],
+        Location) { Tag = Tag };
 
     public YamlMap Without(string key) => new([.. Entries.Where(entry => entry.Key != key)], Location) { Tag = Tag };
 }

@@ -73,9 +73,10 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     private static bool Matches(Affinity affinity, StandaloneContainer container) =>
         (container.IsActive || !affinity.IsNegative) && affinity.Key switch
         {
-            AffinityKey.Task =>
-                affinity.MatchesAny([container.Name, container.ContainerId, string.Concat(container.ContainerId.Take(12))]),
-            AffinityKey.Label => container.Labels.TryGetValue(affinity.Label, out var value) && affinity.MatchesAny([value]),
+            AffinityKey.Task => affinity.MatchesAny(
+                [container.Name, container.ContainerId, string.Concat(container.ContainerId.Take(12))]),
+            AffinityKey.Label =>
+                container.Labels.TryGetValue(affinity.Label, out var value) && affinity.MatchesAny([value]),
             AffinityKey.Image => affinity.MatchesAny(ImageName.NamesOf(container.Image).AsSpan()),
             _ => false,
         };
@@ -193,6 +194,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         var slot = state.NameOf(task);
         var container = task.Status.Container?.ContainerId ?? task.Id.Value;
         // A classic Swarm container corresponds to a service, so the service name matches all of its tasks.
-        return affinity.MatchesAny([state.SpecOf(task).Name, slot, $"{slot}.{task.Id.Value}", task.Id.Value, container]);
+        return affinity.MatchesAny(
+            [state.SpecOf(task).Name, slot, $"{slot}.{task.Id.Value}", task.Id.Value, container]);
     }
 }

@@ -43,7 +43,9 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
     {
         if (affinity.Topology is not { } topology)
             return _nodes;
-        return AllowsAnyDomain ? index.NodesWithout(topology) : _domains.SelectMany(domain => index.NodesIn(topology, domain));
+        return AllowsAnyDomain
+            ? index.NodesWithout(topology)
+            : _domains.SelectMany(domain => index.NodesIn(topology, domain));
     }
 
     /// <summary>The nodes in the same domain as this node.</summary>

@@ -38,7 +38,8 @@ internal sealed class GroupAffinities
     }
 
     /// <summary>The nodes that rank differently from a node without any match.</summary>
-    public IEnumerable<int> DistinctNodes() => _terms.Where(AffectsRank).SelectMany(term => term.DistinctNodes(_index!));
+    public IEnumerable<int> DistinctNodes() =>
+        _terms.Where(AffectsRank).SelectMany(term => term.DistinctNodes(_index!));
 
     public bool AreMet(Candidate candidate) => !_isImpossible && FirstUnmet(candidate) is null;
 

@@ -33,7 +33,8 @@ public sealed record PlacementPlan(
             new Explainer(explained, now, usage).Explain(explained.Revision(service.Id, service.TemplateRevision)!))
         {
             PushedOut = [.. decision.Preempted.Where(preemption => preemption.For.ServiceId == service.Id)
-                .Select(preemption => new PreemptedTasks(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]))],
+                .Select(preemption =>
+                    new PreemptedTasks(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]))],
         };
     }
 
@@ -44,7 +45,8 @@ public sealed record PlacementPlan(
             return state.Nodes.Values
                 .Where(node => node.IsSchedulable && PlacementFit.RejectionOf(node, service.Spec) is null)
                 .Select((node, at) => TaskOf(service, at + 1, now) with { Slot = 0, PinnedNode = node.Id });
-        return Enumerable.Range(1, (int)Math.Min(MaxPlanTasks, mode.Concurrency)).Select(slot => TaskOf(service, slot, now));
+        return Enumerable.Range(1, (int)Math.Min(MaxPlanTasks, mode.Concurrency))
+            .Select(slot => TaskOf(service, slot, now));
     }
 
     private static ServiceTask TaskOf(Service service, int slot, DateTimeOffset now) => new()

@@ -41,7 +41,8 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         {
             { IsDown: true } => "is down: bring the node back",
             { IsReady: true, Spec.Availability: Availability.Drain } => $"is drained: {detail.Remedy}",
-            _ when filter.Name == "constraints" => $"is excluded ({detail.Problem}): change the constraint or the labels",
+            _ when filter.Name == "constraints" =>
+                $"is excluded ({detail.Problem}): change the constraint or the labels",
             _ => $"cannot take the task ({detail.Problem}): {detail.Remedy}",
         };
         return new($"{volume}, which {why}; or {volume.RelocationAdvice}", volume.Nodes.Length > 1

@@ -241,7 +241,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         var ended = WithPhase(phase, message) with
         {
             IsTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact
-                && (transfer?.FailedNode == move.Target || state.Node(move.Target!.Value) is not { IsSchedulable: true }),
+                && (transfer?.FailedNode == move.Target
+                    || state.Node(move.Target!.Value) is not { IsSchedulable: true }),
         };
         return new([Update(ended), .. _draft.Changes], TransferCommand.Close);
     }

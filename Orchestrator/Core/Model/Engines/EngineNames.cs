@@ -25,7 +25,8 @@ public static class EngineNames
         : engineName;
 
     /// <summary>The arguments that select the object in a suggested command.</summary>
-    public static string Arguments(string engineName) => DisplayName(engineName) + Namespaces.Flag(NamespaceOf(engineName));
+    public static string Arguments(string engineName) =>
+        DisplayName(engineName) + Namespaces.Flag(NamespaceOf(engineName));
 
     /// <summary>Volume plugins may ignore case, or take a name as a path.</summary>
     /// <param name="name">with templates expanded</param>

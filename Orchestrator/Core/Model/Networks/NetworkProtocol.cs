@@ -58,7 +58,8 @@ public sealed record NetworkSet : ManagerMessage
 
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
         && RemovedNodes.IsEmpty && RemovedNetworks.IsEmpty && RemovedServices.IsEmpty && RemovedTasks.IsEmpty
-        && Proxy is null && Certificates.IsEmpty && RemovedCertificates.IsEmpty && Names.IsEmpty && RemovedNames.IsEmpty;
+        && Proxy is null && Certificates.IsEmpty && RemovedCertificates.IsEmpty && Names.IsEmpty
+        && RemovedNames.IsEmpty;
 }
 
 /// <summary>A node as a peer on the data path.</summary>

@@ -44,7 +44,9 @@ public static class ReleasedTexts
         var container = ContainerOf(status);
         return new TaskError
         {
-            Kind = status.State.IsTerminal() ? KindOfTerminal(status.Error, container) : KindOf(status.Error, container),
+            Kind = status.State.IsTerminal()
+                ? KindOfTerminal(status.Error, container)
+                : KindOf(status.Error, container),
             Container = container,
             IsOutOfMemory = Has(status.Error, ": out of memory") || Has(status.Error, "killed for lack of memory"),
         };

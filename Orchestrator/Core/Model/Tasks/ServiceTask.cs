@@ -147,9 +147,9 @@ public sealed record ServiceTask : IStoreObject
 
     /// <summary>Most tasks have none of these, and share one instance.</summary>
     private sealed record RareFields(
-        TaskGrant? Grant = null, Eviction? Eviction = null, DateTimeOffset? StaysUntil = null, NodeId? PinnedNode = null,
-        ulong Run = 0, Nomination? Nomination = null, Suspension? Suspension = null, ulong PromotionIndex = 0,
-        bool IsIsolated = false)
+        TaskGrant? Grant = null, Eviction? Eviction = null, DateTimeOffset? StaysUntil = null,
+        NodeId? PinnedNode = null, ulong Run = 0, Nomination? Nomination = null, Suspension? Suspension = null,
+        ulong PromotionIndex = 0, bool IsIsolated = false)
     {
         public static readonly RareFields None = new();
     }

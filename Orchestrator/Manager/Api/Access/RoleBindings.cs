@@ -56,7 +56,8 @@ internal static class RoleBindings
 
     /// <summary>Prevents privilege escalation: a caller can grant, use or revoke only permissions it has.</summary>
     /// <param name="reason">why the caller needs these permissions, for the error message</param>
-    public static void RequireCallerHas(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings, string reason)
+    public static void RequireCallerHas(
+        Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings, string reason)
     {
         foreach (var grant in GrantsOf(state, bindings))
             RequireCallerHas(caller, grant, reason);

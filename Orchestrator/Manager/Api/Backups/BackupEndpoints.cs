@@ -182,7 +182,8 @@ internal sealed class BackupEndpoints(ApiContext context)
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
                 ? [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))]
-                : throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
+                : throw ApiException.Conflict(
+                    $"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally

@@ -26,9 +26,9 @@ internal static class CaWrites
             && (node.Tls is null || !node.Description.Abilities.HasFlag(AgentAbilities.CaRotation))));
         if (unable.Length > 0)
             throw ApiException.Unavailable(
-                $"the CA cannot be rotated yet, because {Summarize(unable)} cannot follow: a node must have connected with "
-                + "a version of swarmnet that supports CA rotation. Upgrade, start or remove each of these nodes",
-                ErrorCodes.UpgradeRequired);
+                $"the CA cannot be rotated yet, because {Summarize(unable)} cannot follow: a node must have "
+                + "connected with a version of swarmnet that supports CA rotation. Upgrade, start or remove "
+                + "each of these nodes", ErrorCodes.UpgradeRequired);
         var now = manager.Time.GetUtcNow();
         using var next = IsSupplied(config) ? Import(config!, cluster, now) : CertificateAuthority.Create(now);
         return CaRotations.Begin(cluster, next, manager.Ids);

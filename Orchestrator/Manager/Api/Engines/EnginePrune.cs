@@ -102,7 +102,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Select(container => container.Text("ImageID")).ToHashSet();
         var unused = selected.Where(image => kept.UseOf(image) is null && !usedImageIds.Contains(image.Text("Id"))
-            && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels"))).ToArray();
+            && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels")))
+            .ToArray();
         var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
         var deleted = new List<JsonNode>();
         foreach (var name in unused.SelectMany(NamesOf))

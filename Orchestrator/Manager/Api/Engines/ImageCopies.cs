@@ -85,7 +85,8 @@ internal static class ImageCopies
             HttpMethod.Get, $"{PathOf(exported)}/get", ApiVersions.Newest, ct);
         using var archive = await source.Engine.SendAsync(export, ct);
         await NodeEngine.RequireSuccessAsync(archive, ct);
-        using var load = await target.CreateRequestAsync(HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
+        using var load = await target.CreateRequestAsync(
+            HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
         load.Content = new EngineProxy.StreamedBody(await archive.Content.ReadAsStreamAsync(ct));
         var loaded = name;
         if (await ErrorOfAsync(target, load, RecordId, ct) is { } error)
@@ -109,7 +110,8 @@ internal static class ImageCopies
             if (!ImageName.TryParse(name, out var image) || image.Tag.Length == 0)
                 continue;
             var path = $"{PathOf(name)}/tag?repo={Uri.EscapeDataString(image.Name)}&tag={image.Tag}";
-            using var tag = await engine.CreateRequestAsync(HttpMethod.Post, path, ApiVersions.Newest, http.RequestAborted);
+            using var tag = await engine.CreateRequestAsync(
+                HttpMethod.Post, path, ApiVersions.Newest, http.RequestAborted);
             await ErrorOfAsync(engine, tag, http.RequestAborted); // the load has succeeded in any case
         }
     }

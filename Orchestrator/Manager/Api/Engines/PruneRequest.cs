@@ -57,7 +57,8 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         // The volume of a removed database counts as unused.
         if (kind == "volumes" && nodes.Count == 0 && view.Engines.Length > 1 && EnginePrune.IncludesNamedVolumes(http))
             throw ApiException.Bad("named volumes are pruned only on selected nodes: add --filter node=NAME");
-        var reached = await view.FilterByNode(nodes).CallAllAsync(Task.FromResult, NodeEngine.PingTimeout, http.RequestAborted);
+        var reached = await view.FilterByNode(nodes)
+            .CallAllAsync(Task.FromResult, NodeEngine.PingTimeout, http.RequestAborted);
         if (reached.Missing is [var first, ..] && (nodes.Count > 0 || reached.Found.IsEmpty))
             throw ApiException.Unavailable(first.Error, ErrorCodes.EngineUnreachable);
         reached.AddUnreachableHeader(http);

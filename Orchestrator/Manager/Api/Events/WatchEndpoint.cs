@@ -33,7 +33,8 @@ internal sealed class WatchEndpoint(ApiContext context)
         await Respond.BeginAsync(http, "text/event-stream");
         using var timer = new PeriodicTimer(Interval, manager.Time);
         var (state, group) = (manager.State, manager.Group.Status);
-        await SendAsync(http, WatchMapper.Snapshot(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
+        await SendAsync(
+            http, WatchMapper.Snapshot(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
         var idleTicks = 0;
         while (await timer.WaitForNextTickAsync(ct))
         {

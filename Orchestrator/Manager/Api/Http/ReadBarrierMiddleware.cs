@@ -7,8 +7,8 @@ namespace Orchestrator.Manager.Api.Http;
 
 /// <summary>
 /// Runs a read barrier, so that a request on any manager sees every acknowledged write. Applies to all endpoints not
-/// marked with <see cref="ReadBarrierMetadata.SkipsReadBarrier"/>. Writes need it too: they are computed from the local state,
-/// which could otherwise be older than what the client just read from another manager.
+/// marked with <see cref="ReadBarrierMetadata.SkipsReadBarrier"/>. Writes need it too: they are computed from the
+/// local state, which could otherwise be older than what the client just read from another manager.
 /// </summary>
 internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext context)
 {

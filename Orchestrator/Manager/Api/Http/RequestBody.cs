@@ -73,7 +73,9 @@ internal static class RequestBody
     /// <summary>Reports the field and position. The parser's own message names internal types.</summary>
     private static string Describe(JsonException e)
     {
-        var location = e.Path is { Length: > 2 } path && path.StartsWith("$.", StringComparison.Ordinal) ? path[2..] : "";
+        var location = e.Path is { Length: > 2 } path && path.StartsWith("$.", StringComparison.Ordinal)
+            ? path[2..]
+            : "";
         var position = $"line {(e.LineNumber ?? 0) + 1}, byte {e.BytePositionInLine ?? 0}";
         var malformed = e.GetType() != typeof(JsonException) || e.InnerException is JsonException;
         if (malformed)

@@ -7,7 +7,8 @@ namespace Orchestrator.Manager.Api.Logs;
 
 /// <summary>Streams log lines. Sends the headers at once, batches the lines, and flushes before waiting.</summary>
 /// <param name="search">null selects all lines; TTY output has no lines and cannot be searched</param>
-internal sealed class LogResponse(HttpContext http, StateStore store, LogFrameFormat format, LogSearch? search, bool follow)
+internal sealed class LogResponse(
+    HttpContext http, StateStore store, LogFrameFormat format, LogSearch? search, bool follow)
 {
     private const string FramedType = "application/vnd.docker.multiplexed-stream";
     private const string RawType = "application/vnd.docker.raw-stream";

@@ -52,6 +52,7 @@ internal static class NetworkPrivileges
     private static void Require(Caller caller, string subject)
     {
         if (!ControlsHosts(caller))
-            throw ApiException.Forbidden($"{caller.DenialMessage(HostNetworking, Namespaces.All)}: needed for {subject}");
+            throw ApiException.Forbidden(
+                $"{caller.DenialMessage(HostNetworking, Namespaces.All)}: needed for {subject}");
     }
 }

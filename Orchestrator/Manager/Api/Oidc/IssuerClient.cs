@@ -27,7 +27,8 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
         var metadata = OpenIdConnectConfiguration.Create(
             await GetAsync(http, new Uri($"{provider.Issuer.TrimEnd('/')}/.well-known/openid-configuration"), ct));
         if (metadata.Issuer != provider.Issuer)
-            throw Failed($"its discovery document names the issuer \"{TokenClaims.Sanitize(metadata.Issuer ?? "")}\", and "
+            throw Failed(
+                $"its discovery document names the issuer \"{TokenClaims.Sanitize(metadata.Issuer ?? "")}\", and "
                 + "the two must be identical");
         var keys = JsonWebKeySet.Create(await GetAsync(http, Endpoint(metadata.JwksUri, "jwks_uri"), ct));
         foreach (var key in keys.GetSigningKeys())

@@ -66,8 +66,8 @@ internal sealed class SignInEndpoints(ApiContext context)
         if (manager.State.Level < Formats.DataSafety)
             provider = provider with { AddsOfflineScope = true };
         if (http.Request.ContentLength is not <= RequestBody.SmallLimit)
-            throw new ApiException(
-                StatusCodes.Status413PayloadTooLarge, $"a Content-Length of at most {RequestBody.SmallLimit} is required");
+            throw new ApiException(StatusCodes.Status413PayloadTooLarge,
+                $"a Content-Length of at most {RequestBody.SmallLimit} is required");
         try
         {
             _steps.Charge(http, manager.Time);

@@ -172,7 +172,8 @@ internal static class ServicePrivileges
         var ns = Namespaces.FromStored(spec.Namespace);
         foreach (var need in needs)
             if (!caller.Has(need.Permission, ns))
-                throw ApiException.Forbidden($"{caller.DenialMessage(need.Permission, ns)}: {subject} has {need.Setting}");
+                throw ApiException.Forbidden(
+                    $"{caller.DenialMessage(need.Permission, ns)}: {subject} has {need.Setting}");
     }
 
     private static bool GainsAccess(StateSnapshot state, Service? old, Service next, int? apiPort)

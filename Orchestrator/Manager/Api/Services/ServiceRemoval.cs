@@ -37,7 +37,8 @@ internal static class ServiceRemoval
     public static IEnumerable<BrokenReference> CutoffsOf(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);
-        return BrokenReferences.Of(state, [Change.Delete(service)]).Where(one => !IsStackRemoval(service, name, one.Dependent));
+        return BrokenReferences.Of(state, [Change.Delete(service)])
+            .Where(one => !IsStackRemoval(service, name, one.Dependent));
     }
 
     /// <summary>Every client removes a stack's services by their full ids, in alphabetical order.</summary>

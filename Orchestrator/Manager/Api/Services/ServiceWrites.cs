@@ -236,7 +236,8 @@ internal static class ServiceWrites
     public static Task<IReadOnlyList<string>> AbortAsync(
         ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
         DecideAsync(manager, target, (state, service, now) =>
-            Revisions.RollBack(state, service, Revisions.RollbackRequested, now, UpdateReason.Requested) is { IsEmpty: false } back
+            Revisions.RollBack(state, service, Revisions.RollbackRequested, now, UpdateReason.Requested)
+                is { IsEmpty: false } back
                 ? back
                 : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
                     + $"swarmnet service history {service.Spec.Name}"), ct);

@@ -60,7 +60,8 @@ internal static class TaskList
             return false;
         if (!checks.TryGetValue(service.Id, out var check))
             checks[service.Id] = check = new UpToDate(state, service);
-        return task.Revision == service.TemplateRevision || (task.Desired <= TaskState.Complete && check.Includes(task));
+        return task.Revision == service.TemplateRevision
+            || (task.Desired <= TaskState.Complete && check.Includes(task));
     }
 
     private static TaskState DesiredState(string text)

@@ -43,8 +43,9 @@ internal sealed class TaskMapper(StateSnapshot state)
     };
 
     /// <summary>The name that filters match: <c>service.slot.taskid</c>, with the node ID in place of slot 0.</summary>
-    public static string NameOf(ServiceSpec spec, ServiceTask task) =>
-        task.Slot == 0 ? $"{spec.Name}.{task.NodeId ?? task.PinnedNode}.{task.Id}" : $"{spec.Name}.{task.Slot}.{task.Id}";
+    public static string NameOf(ServiceSpec spec, ServiceTask task) => task.Slot == 0
+        ? $"{spec.Name}.{task.NodeId ?? task.PinnedNode}.{task.Id}"
+        : $"{spec.Name}.{task.Slot}.{task.Id}";
 
     private static ImmutableSortedDictionary<string, string> Labels(ServiceTask task)
     {
@@ -139,7 +140,8 @@ internal sealed class TaskMapper(StateSnapshot state)
             return null;
         if (!_writers.TryGetValue(task.ServiceId, out var writers))
             _writers[task.ServiceId] = writers = new(state, [.. state.TasksOf(task.ServiceId).Values]);
-        if (writers.PredecessorOf(task) is not { } old || (old.ServiceId == task.ServiceId && old.SlotKey == task.SlotKey))
+        if (writers.PredecessorOf(task) is not { } old
+            || (old.ServiceId == task.ServiceId && old.SlotKey == task.SlotKey))
             return null;
         var name = state.SpecOf(old).Namespace == state.SpecOf(task).Namespace
             ? $"task {state.NameOf(old)}.{old.Id}"

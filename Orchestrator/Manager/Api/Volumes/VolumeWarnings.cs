@@ -47,7 +47,8 @@ internal static class VolumeWarnings
             if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
             if (previous is null && ExcludedCopy(state, spec, name) is { } host)
-                yield return $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
+                yield return
+                    $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
                     + "exclude: its tasks cannot use that data";
             var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
                 && VolumeMounts.IsSharedByReplicas(spec, mount);

@@ -16,7 +16,8 @@ internal static class WebUiTokens
 
     /// <returns>null when the token has expired or was revoked, or this node is not a manager</returns>
     public static WebUiToken? Find(ApiContext api, string id) => api.Manager is { } manager
-        && manager.Store.Current.WebUiTokens.TryGetValue(id, out var token) && token.ExpiresAt > manager.Time.GetUtcNow()
+        && manager.Store.Current.WebUiTokens.TryGetValue(id, out var token)
+        && token.ExpiresAt > manager.Time.GetUtcNow()
         ? token
         : null;
 

@@ -177,7 +177,8 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         var isFinal = attempt.Outcome != HookOutcome.Waiting;
         return send.Reason switch
         {
-            HookReason.Again => AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
+            HookReason.Again =>
+                AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
             HookReason.Aside => isFinal
                 ? AddToHistory(AdvanceAside(progress, before!, now), attempt)
                 : progress with { Deferred = progress.Deferred.Replace(before!, attempt) },
@@ -227,7 +228,8 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         if (progress.Blocking is not { } stuck || stuck.Attempts < needed || progress.Deferred.Length >= MaxAside
             || log.Find(stuck.Cursor) is null)
             return null;
-        var known = progress.Deferred.Select(item => item.Subject).Append(stuck.Subject).ToHashSet(StringComparer.Ordinal);
+        var known = progress.Deferred.Select(item => item.Subject).Append(stuck.Subject)
+            .ToHashSet(StringComparer.Ordinal);
         var others = new List<ClusterEvent>();
         foreach (var item in log.After(stuck.Cursor))
             if (!known.Contains(item.Subject) && matches(item))

@@ -25,7 +25,8 @@ internal static class LogMerge
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         NodeLog[] logs =
             [.. tasks.Select(node => new NodeLog(node.Key, [.. node], Channel.CreateBounded<LogLine>(BufferedLines)))];
-        var reading = Task.WhenAll(logs.Select(log => log.Lines.Writer.CompleteAfterAsync(FillAsync(log, lifetime.Token))));
+        var reading = Task.WhenAll(
+            logs.Select(log => log.Lines.Writer.CompleteAfterAsync(FillAsync(log, lifetime.Token))));
         var merge = new TimeMerge<LogLine>(
             line => line.Timestamp, follow ? MaxFollowWait : MaxWait, follow ? time.GetUtcNow() : null, time);
         try

@@ -82,7 +82,8 @@ internal sealed record RouteTable
         };
     }
 
-    private static SortedMap<T> Update<T>(SortedMap<T> rows, IReadOnlyCollection<string> changed, Func<string, T?> rowOf)
+    private static SortedMap<T> Update<T>(
+        SortedMap<T> rows, IReadOnlyCollection<string> changed, Func<string, T?> rowOf)
         where T : class
     {
         if (changed.Count == 0)

@@ -53,7 +53,8 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <param name="netns">network namespace from which IPv4 servers are queried; empty: the host's</param>
     internal Task<byte[]> QueryAsync(
         ImmutableArray<IPEndPoint> upstreams, string netns, DnsQuery query, bool isStream, CancellationToken ct) =>
-        QueryStaggeredAsync(upstreams, query, (server, token) => ExchangeAsync(server, netns, query, isStream, token), ct);
+        QueryStaggeredAsync(
+            upstreams, query, (server, token) => ExchangeAsync(server, netns, query, isStream, token), ct);
 
     /// <summary>Queries the engine's resolver in a container's network namespace.</summary>
     /// <returns>null if the resolver does not respond</returns>

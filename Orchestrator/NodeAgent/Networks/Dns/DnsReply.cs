@@ -64,8 +64,8 @@ internal static class DnsReply
     }
 
     /// <summary>An error reply with the given RCODE and no records.</summary>
-    internal static byte[] Fail(ReadOnlySpan<byte> message, DnsQuery? query, int rcode) =>
-        WithHeader(message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | RecursionAvailable | rcode, 0, 0);
+    internal static byte[] Fail(ReadOnlySpan<byte> message, DnsQuery? query, int rcode) => WithHeader(
+        message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | RecursionAvailable | rcode, 0, 0);
 
     /// <summary>An A or AAAA record.</summary>
     internal static DnsRecord Of(IPAddress address, int ttl) =>

@@ -45,7 +45,8 @@ internal static class DnsTables
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
             AddClient(
                 task.Addresses, stack, task.Namespace, task.IsStandalone,
-                prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
+                prepared.GetValueOrDefault(task.Id)
+                    ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
             SetCaller(table, task.Addresses, new(backends is null ? "" : stack, SelfOf(task, local), own));
         }

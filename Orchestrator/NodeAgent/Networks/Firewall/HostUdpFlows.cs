@@ -24,7 +24,8 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
         var (ports, exceptions) = (UdpOf(published), UdpOf(excepted));
         if (ports.SetEquals(_published) && exceptions.SetEquals(_excepted) && (!rulesWereLost || ports.Count == 0))
             return;
-        var hostAddresses = HostDevice.Read(await programs.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
+        var hostAddresses = HostDevice.Read(
+            await programs.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
             .SelectMany(device => device.Addresses).ToHashSet();
         var table = new Conntrack(programs, settings.HostNetns);
         foreach (var family in Conntrack.Families(settings.HasIpv6))

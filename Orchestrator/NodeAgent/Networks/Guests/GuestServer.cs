@@ -23,7 +23,8 @@ internal sealed partial class GuestServer(AgentContext agent, GuestAttacher atta
     /// <summary>Runs until cancelled. The socket is created only once an attachable network exists.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        while (agent.Options.GuestSocket.Length == 0 || known.Current?.Networks.Values.Any(net => net.Attachable) != true)
+        while (agent.Options.GuestSocket.Length == 0
+            || known.Current?.Networks.Values.Any(net => net.Attachable) != true)
             await _changed.WaitAsync(ct);
         while (true)
         {

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
 /// <summary>The PID file of the running helper.</summary>
 /// <param name="StartTicks">distinguishes the helper from a later process with the same PID</param>
-/// <param name="ConfigHash">a hash of the binary, router and options; a helper with another hash must be replaced</param>
+/// <param name="ConfigHash">a hash of the binary, router and options; a helper with another hash is replaced</param>
 internal sealed record HelperRecord(int Pid, long StartTicks, string ConfigHash)
 {
     internal static HelperRecord Current(string hash) =>

@@ -31,7 +31,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     /// <summary>Moves these tasks' clients to other tasks with their next packet. Keeps open connections.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">tasks that still run</param>
-    /// <param name="isRemoved">whether the connection's task is removed; its entry is then deleted, after a reset</param>
+    /// <param name="isRemoved">whether the connection's task is removed; its entry is deleted after a reset</param>
     /// <param name="redirected">addresses of removed tasks, whose node may have redirected their clients</param>
     /// <returns>those of <paramref name="redirected"/> that have open connections, which are kept</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>

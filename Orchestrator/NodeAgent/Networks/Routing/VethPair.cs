@@ -110,6 +110,8 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
     private string Alias()
     {
         var full = Attachment.ToString();
-        return full.Length <= MaxAliasBytes ? full : (Attachment with { OtherAddresses = [], ExtraSubnets = [] }).ToString();
+        return full.Length <= MaxAliasBytes
+            ? full
+            : (Attachment with { OtherAddresses = [], ExtraSubnets = [] }).ToString();
     }
 }

@@ -53,7 +53,8 @@ internal sealed partial class ContainerCreator(
         ContainerMapper.AddShared(body.HostConfig!, sources);
         Dictionary<string, EndpointSettings> joins = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
-            joins = ContainerMapper.AddNetworks(body, task.Networks, await Networks.CreateAsync(task.Networks, ct), api);
+            joins = ContainerMapper.AddNetworks(
+                body, task.Networks, await Networks.CreateAsync(task.Networks, ct), api);
         await _volumes.RequireAsync(task, ct);
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
         var volumes = await _setup.LocateAsync(task, ct);

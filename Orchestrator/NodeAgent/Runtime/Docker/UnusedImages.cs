@@ -33,7 +33,8 @@ internal static class UnusedImages
             if (!images.TryGetValue(id, out var image))
                 continue;
             // The containerd image store also lists digests as tags.
-            string[] tags = [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsImmutable(tag))];
+            string[] tags =
+                [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsImmutable(tag))];
             var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(names.Contains)
                 || (ImageName.IsImmutable(name) && names.Contains(name))
                 || group.Any(entry => entry.CopyOf is { } original && names.Contains(original));

@@ -32,16 +32,16 @@ internal sealed class VolumeSetup(EngineClient client)
             if (volume is not { Driver: "local", Options: null or { Count: 0 } })
             {
                 if (isChanged && !mount.IsScratch())
-                    task.Notify($"volume {EngineNames.DisplayName(mount.Source)} keeps its group and mode, because it has "
-                        + "driver options or another driver than local");
+                    task.Notify($"volume {EngineNames.DisplayName(mount.Source)} keeps its group and mode, because "
+                        + "it has driver options or another driver than local");
             }
             else if (Directory.Exists(volume.Mountpoint))
                 located.Add(new HostVolume(mount, volume.Mountpoint, NeedsMode(mount, volume),
                     NeedsGroup(task, mount) || MustKeepGroup(task, mount, volume.Mountpoint)));
             else if (isChanged)
                 throw new RuntimeException(RuntimeFailure.Rejected,
-                    $"cannot set the group or mode of volume {EngineNames.DisplayName(mount.Source)}: swarmnet cannot reach "
-                    + $"{volume.Mountpoint}: run it as root on the engine's host");
+                    $"cannot set the group or mode of volume {EngineNames.DisplayName(mount.Source)}: "
+                    + $"swarmnet cannot reach {volume.Mountpoint}: run it as root on the engine's host");
         }
         return located.ToImmutable();
     }

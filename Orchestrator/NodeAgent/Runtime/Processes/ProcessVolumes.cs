@@ -68,8 +68,8 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     {
         foreach (var mount in mounts)
             if (mount.Volume.Length > 0 && Find(mount.Volume)?.Id != mount.VolumeId)
-                Unsupported.Reject(
-                    $"volume {EngineNames.DisplayName(mount.Volume)} was deleted on this node after the task was prepared");
+                Unsupported.Reject($"volume {EngineNames.DisplayName(mount.Volume)} was deleted on this node "
+                    + "after the task was prepared");
     }
 
     /// <returns>the volume of this name, which keeps its id if it existed</returns>

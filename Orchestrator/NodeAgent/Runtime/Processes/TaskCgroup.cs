@@ -187,8 +187,8 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     /// <summary>
-    /// Excludes this process. With cgroup v1, a thread that the runtime starts during <see cref="SpawnInside"/> stays in the
-    /// group, and the supervisor would kill itself before it has saved the exit code.
+    /// Excludes this process. With cgroup v1, a thread that the runtime starts during <see cref="SpawnInside"/>
+    /// stays in the group, and the supervisor would kill itself before it has saved the exit code.
     /// </summary>
     private static IEnumerable<int> Pids(string group)
     {

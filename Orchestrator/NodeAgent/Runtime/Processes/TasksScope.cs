@@ -44,7 +44,8 @@ internal static class TasksScope
         return group;
     }
 
-    private static bool HasPlaceholder(string group) => ProcFiles.TryRead($"{group}/{Placeholder}/cgroup.procs").Length > 0;
+    private static bool HasPlaceholder(string group) =>
+        ProcFiles.TryRead($"{group}/{Placeholder}/cgroup.procs").Length > 0;
 
     /// <summary>Starts the keeper process, which outlives the daemon.</summary>
     private static bool TryStart(string program, string group)

@@ -8,7 +8,8 @@ internal sealed record Leftover(string Text, bool IsStuck);
 /// <param name="nodes">the nodes of the system that owns the tasks</param>
 /// <param name="hostOf">the swarmnet host name for a node id</param>
 internal sealed class Leftovers(
-    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf, Func<string, bool> isAssumedDown)
+    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf,
+    Func<string, bool> isAssumedDown)
 {
     /// <param name="dataHosts">swarmnet host names whose engines must confirm that no container is left</param>
     public IEnumerable<Leftover> Of(
@@ -19,7 +20,8 @@ internal sealed class Leftovers(
                 ? new($"container {container.Name} runs on {container.Host}, which its managers cannot reach: stop it "
                     + "there with docker stop", IsStuck: true)
                 : new($"container {container.Name} is still running on {container.Host}", IsStuck: false);
-        foreach (var host in dataHosts.Distinct().Where(host => !engines.Reachable.Contains(host) && !isAssumedDown(host)))
+        foreach (var host in dataHosts.Distinct()
+            .Where(host => !engines.Reachable.Contains(host) && !isAssumedDown(host)))
             yield return Unconfirmed(host);
         foreach (var task in tasks.Where(task => !CutoverRecord.IsHeld(task)
             && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected")))

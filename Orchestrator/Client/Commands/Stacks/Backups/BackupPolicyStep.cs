@@ -7,7 +7,8 @@ namespace Orchestrator.Client.Commands.Stacks.Backups;
 
 /// <summary>Compares a declared backup policy with the stored one. Pure.</summary>
 /// <param name="Before">null if the volume has no policy of its own</param>
-internal sealed partial record BackupPolicyStep(BackupPolicyDto Wanted, BackupPolicyDto? Before, SourceLocation Location)
+internal sealed partial record BackupPolicyStep(
+    BackupPolicyDto Wanted, BackupPolicyDto? Before, SourceLocation Location)
 {
     public string Volume => Wanted.Volume;
 

@@ -58,7 +58,8 @@ internal static class PathSelection
         bindMounts.UnionWith(uses.FindAll(IsBindMount).Select(use => use.Name));
         return uses.FindAll(use => !IsBindMount(use));
 
-        bool IsBindMount(PathUse use) => bindMounts.Any(name => PathNames.Overlap(name, use.Name)) && !deployed.IsInUse(use.Name)
+        bool IsBindMount(PathUse use) => bindMounts.Any(name => PathNames.Overlap(name, use.Name))
+            && !deployed.IsInUse(use.Name)
             && !volumes.Exists(path => PathNames.Within(path, use.Name) is not null && deployed.IsInUse(path));
     }
 

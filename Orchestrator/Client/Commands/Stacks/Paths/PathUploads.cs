@@ -11,7 +11,8 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
     /// <summary>The advice for a volume that cannot be filled with the local files.</summary>
-    public const string SeedingHint = "If the image has these files, remove the mount. If tasks only read them, add :ro. "
+    public const string SeedingHint =
+        "If the image has these files, remove the mount. If tasks only read them, add :ro. "
         + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
         + "To start again with the local files, remove the service and the volume.";
 
@@ -227,7 +228,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         else if (mayHaveData)
             _warnings.Add($"volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
         else
-            _rejections.Add((root, new ComposeProblem(location, $"{name} cannot be uploaded: {tree.Problem}. Put the files "
+            _rejections.Add((root, new ComposeProblem(location,
+                $"{name} cannot be uploaded: {tree.Problem}. Put the files "
                 + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
     }
 

@@ -13,7 +13,7 @@ internal static class UploadModes
 {
     public const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
 
-    /// <summary>On the secret, in octal; absent for <see cref="DefaultUmask"/>, and in uploads before version 0.5.</summary>
+    /// <summary>On the secret, in octal; absent for <see cref="DefaultUmask"/> and before version 0.5.</summary>
     private const string Label = "swarmnet.umask";
 
     private const UnixFileMode DefaultUmask = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
@@ -42,7 +42,8 @@ internal static class UploadModes
         {
             if (await StackState.HasDataAsync(run, stored!, request, ct))
                 return file with { Request = null };
-            if (await StackState.HasDataAsync(run, stored!, request with { Data = tree.PackWithUmask(local, other) }, ct))
+            if (await StackState.HasDataAsync(
+                run, stored!, request with { Data = tree.PackWithUmask(local, other) }, ct))
             {
                 if (((local ^ other) & Read) != 0)
                     run.Error.WriteLine($"Warning: {request.Labels![UploadNames.PathLabel]} keeps the modes of a "

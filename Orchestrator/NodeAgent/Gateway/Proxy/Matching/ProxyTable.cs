@@ -126,8 +126,8 @@ internal sealed class ProxyTable
         BasicAuthHandler BasicAuthOf(string file)
         {
             var key = (service.Id, file);
-            return _basicAuth[key] =
-                _basicAuth.GetValueOrDefault(key) ?? before?._basicAuth.GetValueOrDefault(key) ?? new BasicAuthHandler(file);
+            return _basicAuth[key] = _basicAuth.GetValueOrDefault(key)
+                ?? before?._basicAuth.GetValueOrDefault(key) ?? new BasicAuthHandler(file);
         }
     }
 }
