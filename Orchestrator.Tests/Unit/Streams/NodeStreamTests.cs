@@ -228,6 +228,42 @@ internal sealed class NodeStreamTests(bool isLocal)
         }
     }
 
+    [Test, CancelAfter(30_000)]
+    public async Task Abandoned_streams_end_handlers_that_only_write([Values] bool startsAfterReset, CancellationToken ct)
+    {
+        var ended = Channel.CreateUnbounded<Exception?>();
+        _handler = async (stream, life) => ended.Writer.TryWrite(await FailureOfAsync(WriteForeverAsync(stream, life)));
+        var random = new Random(1);
+        for (var i = 0; i < 100; i++)
+        {
+            await using (var stream = await OpenAsync(ct))
+                await stream.ReadExactlyAsync(new byte[startsAfterReset ? 0 : random.Next(2 * MiB)], ct);
+            Assert.That(await ended.Reader.ReadAsync(ct), Is.InstanceOf<IOException>());
+        }
+
+        async Task WriteForeverAsync(NodeStream stream, CancellationToken life)
+        {
+            if (startsAfterReset)
+                await stream.WaitForCloseAsync(life);
+            while (true)
+                await stream.WriteAsync(new byte[MiB / 16], life);
+        }
+    }
+
+    [Test, CancelAfter(30_000)]
+    public async Task An_abandoned_stream_ends_a_blocked_handler_with_unread_input(CancellationToken ct)
+    {
+        var failure = new TaskCompletionSource<Exception?>();
+        _handler = async (stream, life) =>
+            failure.SetResult(await FailureOfAsync(stream.WriteAsync(new byte[64 * MiB], life).AsTask()));
+        await using (var stream = await OpenAsync(ct))
+        {
+            await stream.WriteAsync(new byte[1], ct);
+            await stream.ReadExactlyAsync(new byte[4 * MiB], ct);
+        }
+        Assert.That(await failure.Task.WaitAsync(ct), Is.InstanceOf<IOException>());
+    }
+
     [Test]
     public async Task Only_the_invited_node_can_connect(CancellationToken ct)
     {
@@ -239,7 +275,7 @@ internal sealed class NodeStreamTests(bool isLocal)
         };
         var opening = OpenAsync(ct);
         using var other = _manager.AddNode();
-        using var dialer = new StreamDialer(ClusterConnector.ForNode(new LiveIdentity(other), TimeProvider.System));
+        using var dialer = new StreamDialer(ClusterConnector.ForNode(new LiveIdentity(other), TimeProvider.System), TimeProvider.System);
         var refusal = await FailureOfAsync(dialer.DialAsync(InvitationOf(await invited.Task), ct));
         Assert.That((refusal as HttpRequestException)?.StatusCode, Is.EqualTo(HttpStatusCode.NotFound));
         Assert.That(_manager.Streams!.TryConnectLocally(await invited.Task, other.NodeId, ct), Is.Null);

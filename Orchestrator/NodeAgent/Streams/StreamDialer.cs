@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Streams;
 /// Connects streams to managers. Concurrent streams never share a connection: one with a stalled reader would use up
 /// the connection's flow control window. One idle connection is kept, which saves polling a TLS handshake each time.
 /// </summary>
-internal sealed class StreamDialer(ClusterConnector connector) : IDisposable
+internal sealed class StreamDialer(ClusterConnector connector, TimeProvider time) : IDisposable
 {
     private const string Protocol = "swarmnet-stream";
 
@@ -39,7 +39,7 @@ internal sealed class StreamDialer(ClusterConnector connector) : IDisposable
         {
             response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ct);
             var transport = await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(ct);
-            return new Connection(transport, isReusable =>
+            return new Connection(new ResetAwareTransport(transport, time), isReusable =>
             {
                 response.Dispose();
                 (isReusable ? SwapIdle(invitation.Manager, client) : client)?.Dispose();

@@ -28,7 +28,7 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
     /// <summary>Runs until cancelled, and then resets all streams.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        using var dialer = new StreamDialer(ClusterConnector.ForNode(agent.Identity, agent.Clock));
+        using var dialer = new StreamDialer(ClusterConnector.ForNode(agent.Identity, agent.Clock), agent.Clock);
         var open = new Dictionary<string, Task>(StringComparer.Ordinal);
         try
         {
@@ -55,7 +55,8 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
         await Task.Yield();
         try
         {
-            await new CallWatchdog(agent.Clock).RunAsync(token => ServeAsync(dialer, invitation, isOverLimit, token), ct);
+            await new CallWatchdog(agent.Clock)
+                .RunAsync(token => ServeAsync(dialer, invitation, isOverLimit, token), ct);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
