@@ -40,7 +40,7 @@ public sealed record AgentContext(
     public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
 
     /// <summary>Jitter for retries; not cryptographically secure.</summary>
-    public Randomness Chance { get; init; } = new();
+    public Randomness Randomness { get; init; } = new();
 
     /// <summary>The host's uptime. Unlike <see cref="Clock"/>, it advances while the host is suspended.</summary>
     public Func<HostUptime> Uptime { get; init; } = HostUptime.Read;
@@ -55,5 +55,5 @@ public sealed record AgentContext(
 
     public DateTimeOffset Now => Clock.GetUtcNow();
 
-    public Moment Moment => new(Now, Chance.Next());
+    public Moment Moment => new(Now, Randomness.Next());
 }

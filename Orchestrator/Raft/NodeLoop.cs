@@ -25,7 +25,7 @@ internal sealed class NodeLoop
     private readonly OutstandingChanges _changes;
     private readonly LogApplier _applier;
     private readonly LeaderlessTimer _leaderless;
-    private readonly StatusView _status;
+    private readonly StatusPublisher _status;
     private readonly Predicate<MemberId> _isHostUp;
     private (Membership? Now, Membership? Before) _peersFrom;
     private LeaderInTerm _leader;
@@ -41,7 +41,7 @@ internal sealed class NodeLoop
         _changes = new OutstandingChanges(_options);
         _applier = new LogApplier(context, _leadership, _proposals, _changes);
         _leaderless = new LeaderlessTimer(context);
-        _status = new StatusView(context);
+        _status = new StatusPublisher(context);
         _isHostUp = context.Transport.IsHostUp;
     }
 

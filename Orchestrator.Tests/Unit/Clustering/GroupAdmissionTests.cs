@@ -203,7 +203,7 @@ public sealed class GroupAdmissionTests
     public async Task Without_a_leader_discovery_times_out_and_reports_the_responses()
     {
         var time = new FakeTimeProvider();
-        var client = new GroupClient(Founder.Connector, time) { Chance = new Randomness(() => 0) };
+        var client = new GroupClient(Founder.Connector, time) { Randomness = new Randomness(() => 0) };
         var silent = (await Assert.ThrowsAsync<GroupException>(() => client.RequestGroupAsync([], default)))!;
         Assert.That(silent.Message, Does.Contain("no other manager"));
         var search = client.RequestGroupAsync(["no address", Joiner.Address], default);

@@ -95,7 +95,7 @@ public sealed class RebalancerTests
         Assert.That(PlanAll(plane).LeftAlone.Single().Why, Is.EqualTo("not all tasks are running"));
         plane.Converge();
         plane.UpdateService(web, spec => spec, template: true);
-        Assert.That(PlanAll(plane).LeftAlone.Single(), Has.Property("Why").EqualTo("an update is in progress").And.Property("Passes").True);
+        Assert.That(PlanAll(plane).LeftAlone.Single(), Has.Property("Why").EqualTo("an update is in progress").And.Property("IsTemporary").True);
     }
 
     private static int Rebalance(ControlPlane plane, int most)

@@ -35,7 +35,7 @@ internal sealed class WorkerRig : IAsyncDisposable
             Loggers = NullLoggerFactory.Instance,
             Network = Network,
             IsHostStopping = (_, _) => Task.FromResult(IsHostStopping),
-            Chance = new Randomness(() => 0),
+            Randomness = new Randomness(() => 0),
         };
         Context = context;
         _directory = new ContainerLister(Runtime, Clock);

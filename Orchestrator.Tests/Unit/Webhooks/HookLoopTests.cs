@@ -217,7 +217,7 @@ public sealed class HookLoopTests
         public LeadingLoop(ApiHost host, TimeProvider clock, IPlugins plugins)
         {
             _sender = new HookSender(() => [], clock);
-            var context = new HookContext(host.Store, host.Proposer, _sender, clock) { Chance = new Randomness(() => 0), Plugins = plugins };
+            var context = new HookContext(host.Store, host.Proposer, _sender, clock) { Randomness = new Randomness(() => 0), Plugins = plugins };
             _loop = new HookLoop(context, NullLogger.Instance).RunAsync(_end.Token);
         }
 

@@ -25,11 +25,11 @@ internal sealed partial class CaExpiryLoop(
         var change = Change.Update(next with { Meta = next.Meta.Touched(now) });
         if (!(await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
             return NextStep.Retry;
-        LogBegun(logger, CaRotations.RenewalPeriod.Days);
+        LogStarted(logger, CaRotations.RenewalPeriod.Days);
         return new(Period);
     }
 
     [LoggerMessage(LogLevel.Warning, "the cluster's CA expires within {Days} days: rotating to a generated CA. The "
         + "join tokens will change. Take a new backup afterwards")]
-    private static partial void LogBegun(ILogger logger, int days);
+    private static partial void LogStarted(ILogger logger, int days);
 }

@@ -18,7 +18,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
 
     private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2));
 
-    public Randomness Chance { private get; init; } = new();
+    public Randomness Randomness { private get; init; } = new();
 
     /// <summary>Total timeout of a request, including retries. It spans several elections.</summary>
     public TimeSpan TotalTimeout { get; init; } = TimeSpan.FromSeconds(20);
@@ -59,7 +59,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
                 if (reply.Group is { } group)
                     return group;
                 problem = reply.Problem;
-                await Task.Delay(RetryBackoff.Delay(round, Chance.Next()), time, either.Token);
+                await Task.Delay(RetryBackoff.Delay(round, Randomness.Next()), time, either.Token);
             }
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)

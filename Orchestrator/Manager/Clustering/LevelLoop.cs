@@ -28,14 +28,14 @@ internal sealed partial class LevelLoop(
             return new(Period);
         if (!(await proposer.ProposeAsync(migrate(state, level), ct)).Accepted)
             return NextStep.Retry;
-        LogRisen(level);
+        LogRaised(level);
         return new(Period);
     }
 
     [LoggerMessage(LogLevel.Information,
         "All managers support level {Level}: the cluster now uses that level, and older versions of "
         + "swarmnet can no longer be managers")]
-    private partial void LogRisen(int level);
+    private partial void LogRaised(int level);
 }
 
 /// <summary>

@@ -25,7 +25,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         var sending = EndReasonAsync(sent, "all messages were sent");
         var watching = EndReasonAsync(watcher.RunAsync(stop.Token), "no more messages to send");
 
-        // The follower only queues its last message, so wait for the sender instead.
+        // The watcher only queues its last message, so wait for the sender instead.
         var first = await Task.WhenAny(session.Closed, receiving, sending);
         var why = await first;
         context.Sessions.Remove(session, why);

@@ -32,14 +32,14 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
         var earliest = agent.Now;
         while (true)
         {
-            var due = agent.Identity.Current.Validity.RenewAt(agent.Chance.Next());
+            var due = agent.Identity.Current.Validity.RenewAt(agent.Randomness.Next());
             due = due > earliest ? due : earliest;
             while (!IsDue(due) && IsUpToDate(agent.Identity.Current))
                 await _settings.WaitAsync(due - agent.Now < MaxWait ? due - agent.Now : MaxWait, ct);
             for (var failures = 1; !await TryAsync(due, ct); failures++)
             {
                 var retry = IsDue(due) ? Retry : RoleRetry;
-                await _settings.WaitAsync(retry.Delay(failures, agent.Chance.Next()), ct);
+                await _settings.WaitAsync(retry.Delay(failures, agent.Randomness.Next()), ct);
             }
             earliest = agent.Now + MinWait;
         }

@@ -71,9 +71,9 @@ internal sealed partial class TrustReconciler(
         {
             await _settingsChanged.WaitAsync(ct);
             if (_desired is { } desired && !IsApplied(desired))
-                await Task.Delay(desired.Spread * agent.Chance.Next(), agent.Clock, ct);
+                await Task.Delay(desired.Spread * agent.Randomness.Next(), agent.Clock, ct);
             for (var failures = 1; !TryApply(); failures++)
-                await Task.Delay(Retry.Delay(failures, agent.Chance.Next()), agent.Clock, ct);
+                await Task.Delay(Retry.Delay(failures, agent.Randomness.Next()), agent.Clock, ct);
         }
     }
 
@@ -86,7 +86,7 @@ internal sealed partial class TrustReconciler(
             foreach (var manager in roster.Known)
                 if (await TryCatchUpAsync(manager, LogLevel.Warning, ct))
                     break;
-            var pause = Retry.Delay(Interlocked.Increment(ref _failedCatchUps), agent.Chance.Next());
+            var pause = Retry.Delay(Interlocked.Increment(ref _failedCatchUps), agent.Randomness.Next());
             await Task.Delay(pause, agent.Clock, ct);
         }
     }

@@ -542,8 +542,8 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
     }
 
-    [LoggerMessage(LogLevel.Information, "Networks are routed in namespace {Space}")]
-    private static partial void LogRouterCreated(ILogger logger, string space);
+    [LoggerMessage(LogLevel.Information, "Networks are routed in namespace {Netns}")]
+    private static partial void LogRouterCreated(ILogger logger, string netns);
 
     [LoggerMessage(LogLevel.Warning, "Restored an interface of the router, which was down or missing")]
     private static partial void LogRouterRepaired(ILogger logger);

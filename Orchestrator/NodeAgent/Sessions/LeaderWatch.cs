@@ -27,7 +27,7 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
     public async Task<string> WaitForChangeAsync(string manager, ulong term, CancellationToken ct)
     {
         // Spread the nodes across the managers.
-        var first = (int)(agent.Chance.Next() * ushort.MaxValue);
+        var first = (int)(agent.Randomness.Next() * ushort.MaxValue);
         for (var tries = 1; ; tries++)
         {
             var others = roster.Known.Remove(manager);
@@ -38,7 +38,7 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
                     && leader != manager)
                     return leader;
             }
-            await Task.Delay(RetryBackoff.Delay(tries, agent.Chance.Next()), agent.Clock, ct);
+            await Task.Delay(RetryBackoff.Delay(tries, agent.Randomness.Next()), agent.Clock, ct);
         }
     }
 

@@ -76,7 +76,7 @@ internal sealed partial class SessionLoop : IDisposable
         while (!await TryRunSessionAsync(ct))
         {
             _agent.Network.OnSessionLost();
-            await Task.Delay(_context.Roster.Failed(_agent.Chance.Next()), _agent.Clock, ct);
+            await Task.Delay(_context.Roster.Failed(_agent.Randomness.Next()), _agent.Clock, ct);
         }
         _isRemoved = true;
         LogRemoved();

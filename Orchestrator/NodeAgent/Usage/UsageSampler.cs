@@ -74,7 +74,7 @@ internal sealed partial class UsageSampler
             else
             {
                 // Jitter: all nodes learn of a new period at once, and should not report in lockstep.
-                due = Now + (requested == period ? requested : requested * (0.5 + (_agent.Chance.Next() / 2)));
+                due = Now + (requested == period ? requested : requested * (0.5 + (_agent.Randomness.Next() / 2)));
                 period = requested;
                 await TrySampleAsync(period, ct);
             }

@@ -79,7 +79,7 @@ internal sealed class RaftCore
         if (_state.LostData is not null)
             return;
         _state.Disk.Tick();
-        _state.Asked.Tick();
+        _state.ForwardedReads.Tick();
         if (_state.Leading is { } leader)
             leader.Tick(isHostUp);
         else
@@ -139,7 +139,7 @@ internal sealed class RaftCore
         if (_state.Leading is { } leader)
             leader.Read(_state.Self, ticket);
         else
-            _state.Asked.Request(ticket);
+            _state.ForwardedReads.Request(ticket);
     }
 
     /// <summary>Returns the pending work. Call repeatedly until the result is empty.</summary>
@@ -235,7 +235,7 @@ internal sealed class RaftCore
             case Message.SnapshotReply reply: _state.Leading?.OnSnapshotReply(reply); break;
             case Message.ReadIndex req: OnReadIndex(req); break;
             case Message.ReadIndexReply { Ticket: Election.ProbeTicket } reply: _election.OnProbeReply(reply); break;
-            case Message.ReadIndexReply reply: _state.Asked.OnReply(reply); break;
+            case Message.ReadIndexReply reply: _state.ForwardedReads.OnReply(reply); break;
             case Message.Forward req: OnForward(req); break;
             case Message.ForwardRefused refused:
                 _state.Outbox.RejectForward(new RefusedForward(refused.Ticket, refused.Reason));

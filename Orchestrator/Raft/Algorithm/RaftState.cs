@@ -23,7 +23,7 @@ internal sealed class RaftState
                 Members.Append(entry.Index, MembershipCodec.Decode(entry.Payload.Span));
         }
         Timer = new ElectionTimer(options);
-        Asked = new FollowerReads(this);
+        ForwardedReads = new FollowerReads(this);
     }
 
     public RaftOptions Options { get; }
@@ -33,7 +33,7 @@ internal sealed class RaftState
     public ElectionTimer Timer { get; }
     public Outbox Outbox { get; } = new();
 
-    public FollowerReads Asked { get; }
+    public FollowerReads ForwardedReads { get; }
 
     public RaftRole Role { get; private set; }
     public MemberId Leader { get; private set; }
@@ -199,6 +199,6 @@ internal sealed class RaftState
         if (Leader == leader)
             return;
         Leader = leader;
-        Asked.RejectAll();
+        ForwardedReads.RejectAll();
     }
 }

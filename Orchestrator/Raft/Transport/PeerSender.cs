@@ -87,7 +87,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
             _queue.Clear();
             if (wasUp)
                 _context.Lost(_route.To);
-            var delay = _context.Options.Retry.Delay(failures, _context.Chance.Next());
+            var delay = _context.Options.Retry.Delay(failures, _context.Randomness.Next());
             await _retry.WaitAsync(delay, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (Interlocked.Exchange(ref _announced, null) is { } announced && _addresses.Contains(announced))
                 _address = announced;

@@ -183,7 +183,7 @@ public sealed class PeerContext(ClusterConnector connector, TimeProvider time, I
 
     public PeerOptions Options { get; init; } = new();
 
-    public Randomness Chance { get; init; } = new();
+    public Randomness Randomness { get; init; } = new();
 
     /// <summary>This member's <c>ip:port</c>, announced to peers.</summary>
     public string Address { get; init; } = "";

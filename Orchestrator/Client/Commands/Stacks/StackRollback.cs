@@ -70,7 +70,7 @@ internal static class StackRollback
         Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {
         var deferred = await FindDeferredAsync(run, stack, plan, ct);
-        LateRemovals.Announce(run, deferred.Select(change => change.Name));
+        DeferredRemovals.Announce(run, deferred.Select(change => change.Name));
         if (plan.Changes.Count > 0)
             await run.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
         Announce(run, stack, plan);
@@ -126,7 +126,7 @@ internal static class StackRollback
         var restored = plan.Services.ToHashSet(StringComparer.Ordinal);
         var isKept = (await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
             .ToLookup(service => restored.Contains(service.Spec.Name!));
-        var names = LateRemovals.Choose(isKept[false], isKept[true], wanted: []);
+        var names = DeferredRemovals.Choose(isKept[false], isKept[true], wanted: []);
         return removals.FindAll(change => names.Contains(change.Name));
     }
 

@@ -52,13 +52,13 @@ internal sealed class StepwiseDeployment(
             return [.. requests.Where(x => !services.IsEmpty && IsFileRemoval(x) && log.NamespaceOf(x) == ns)];
         if (!isOrdered || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
             return [];
-        var names = LateRemovals.Choose(
+        var names = DeferredRemovals.Choose(
             ns.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
             [.. services.Select(step => step.Wanted)]);
         // A removal that precedes a change releases something for it.
         var deferred = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
             .Where(request => names.Contains(request.Name)).Reverse().ToList();
-        LateRemovals.Announce(ns.Run, deferred.Select(request => request.Name));
+        DeferredRemovals.Announce(ns.Run, deferred.Select(request => request.Name));
         return deferred;
     }
 

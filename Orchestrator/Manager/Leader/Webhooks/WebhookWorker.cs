@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Leader.Webhooks;
 
 internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSender Sender, TimeProvider Time)
 {
-    public Randomness Chance { get; init; } = new();
+    public Randomness Randomness { get; init; } = new();
 
     public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 }
@@ -69,7 +69,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
         var result = await _channel.SendAsync(_hook!, send.Event, cluster, ct);
         var now = context.Time.GetUtcNow();
         _probing = _probing.After(send, result, now);
-        var progress = plan.After(_hook!.Progress, send, result, now, context.Chance.Next());
+        var progress = plan.After(_hook!.Progress, send, result, now, context.Randomness.Next());
         _isUnwritten |= !ReferenceEquals(progress, _hook.Progress); // a failed probe changes nothing
         _hook = _hook with { Progress = progress };
     }

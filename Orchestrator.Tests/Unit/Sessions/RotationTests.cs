@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Sessions;
 /// No request is lost: in any order of events, no node routes new connections to a task that is not listening.
 /// Nodes may be arbitrarily slow here. Timeouts apply only to nodes whose daemon is disconnected.
 /// </summary>
-public sealed class BalancingTests
+public sealed class RotationTests
 {
     private const int Steps = 1500;
     private static readonly string[] Names = ["one", "two", "three", "four"];

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// Old tasks serve during an update, and after a failed one. A <see cref="StepwiseDeployment"/> therefore removes the
 /// services that they call only when the stack has converged.
 /// </summary>
-internal static partial class LateRemovals
+internal static partial class DeferredRemovals
 {
     /// <param name="kept">the stored services that stay</param>
     /// <param name="wanted">the specs that are being deployed</param>

@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.Compatibility;
 namespace Orchestrator.Tests.Unit.Compatibility;
 
 /// <summary>The compatibility scripts cover every command that changes something.</summary>
-public sealed class GlobalTasksTests
+public sealed class CoverageTests
 {
     private static readonly string[] ReadOnlyVerbs = ["ls", "inspect", "ps", "logs", "history", "usage"];
 

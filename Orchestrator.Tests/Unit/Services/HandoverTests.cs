@@ -7,7 +7,7 @@ using Orchestrator.Tests.Unit.Builders;
 namespace Orchestrator.Tests.Unit.Services;
 
 /// <summary>Handovers that the lifecycle stories cannot express.</summary>
-public sealed class LeaderTransferTests
+public sealed class HandoverTests
 {
     private ControlPlane plane = null!;
 

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Tests.Unit.Api;
 
 /// <summary>A response reflects every write that any manager confirmed, or the request fails.</summary>
-public sealed class ReadBarrierMetadataTests
+public sealed class FreshnessTests
 {
     private const string NoLeader = "The swarm does not have a leader. It's possible that too few managers are online. "
         + "Make sure more than half of the managers are online.";

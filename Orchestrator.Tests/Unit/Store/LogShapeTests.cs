@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Store;
 /// Log and snapshot records change only with the format number, so another version reads them correctly or stops.
 /// <c>REWRITE=1</c> regenerates the recorded shape, but only for a new format number.
 /// </summary>
-public sealed class LogFrameFormatTests
+public sealed class LogShapeTests
 {
     private static readonly string Recorded = Path.Combine(
         SourceTree.RootDirectory, "Orchestrator.Tests", "Testdata", "Serialization", "log-shape.txt");

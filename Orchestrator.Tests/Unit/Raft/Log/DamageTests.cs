@@ -4,7 +4,7 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
 /// <summary>A torn tail left by a crash is truncated. Any other corruption is rejected.</summary>
-public sealed class TornWritesTests
+public sealed class DamageTests
 {
     private const int Record = RecordFormat.Overhead + RecordCipher.Overhead + 5;
 

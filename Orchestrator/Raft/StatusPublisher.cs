@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.Raft;
 
 /// <summary>Builds the member's status and publishes it. For the node's loop only.</summary>
-internal sealed partial class StatusView(NodeLoopContext context)
+internal sealed partial class StatusPublisher(NodeLoopContext context)
 {
     private const string Unresponsive =
         "the manager is connected but does not respond: it is hung, cannot connect back, or has lost data";

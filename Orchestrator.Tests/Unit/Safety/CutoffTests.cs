@@ -6,7 +6,7 @@ using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Safety;
 
-internal sealed class BrokenReferenceTests
+internal sealed class CutoffTests
 {
     private const string Create = "service create -d --no-resolve-image --name";
     private const string Update = "service update -d --no-resolve-image";
