@@ -3,8 +3,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Reconciles a node's volume rows ("copies") with the inventory that the node reports. Also releases the holds, or
-/// reservations, of backups, restores and moves that are over. The keys are node IDs.
+/// Reconciles a node's volume rows with the inventory that the node reports. The keys are node IDs. Each row is a copy:
+/// a named volume on one node. Tasks use active copies; a stale copy was replaced, but keeps its data. Also releases
+/// the holds (reservations of a copy) of backups, restores and moves that are over.
 /// </summary>
 public sealed class VolumeController : IController
 {
@@ -31,8 +32,8 @@ public sealed class VolumeController : IController
     }
 
     /// <summary>
-    /// The copies of a namespace that a restore has lost are recorded when it is created again. A node's first report
-    /// may list the successor of another node's copy.
+    /// The nodes to check with <see cref="VolumeRecovery"/>. All are checked when a namespace changes, since a cluster
+    /// restore may have lost it, and after a node's first report, which may list the replacement of another's copy.
     /// </summary>
     private static IEnumerable<string> NodesWithIdentities(StateChange change, StateSnapshot before)
     {
@@ -82,18 +83,19 @@ public sealed class VolumeController : IController
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 
+    /// <summary>A row follows its rejoined host before it can be deleted together with its removed node.</summary>
     /// <param name="node">null if it was removed</param>
     private static void DecideFor(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
     {
         var isNodeLost = node is null or { IsDown: true };
         if (volume.IsTombstone)
-            Tombstones.DeleteIfObsolete(draft, volume, node);
+            Tombstones.DeleteIfObsolete(draft, volume, node); // the row has no data, and only records a removal
         else if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
             VolumeHolds.ReleaseAndKeep(draft, volume);
         else if (VolumeHolds.IsAbandoned(state, volume))
             VolumeHolds.Release(draft, volume);
         else if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
-            return; // a restore is about to replace the copy, or may have to return to it
+            return; // a volume restore is about to replace the copy, or may have to return to it
         else if (isNodeLost && Rejoined(state, draft, volume) is { } successor)
         {
             draft.Delete(volume);

@@ -4,8 +4,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// The volume table plus the uncommitted changes of one decision. Each row is a copy: a named volume on one node. Rows
-/// are loaded by name on first use.
+/// The volume table plus the uncommitted changes of one decision. Rows are loaded by name on first use. Each row is a
+/// copy: a named volume on one node. Tasks use active copies; a stale copy was replaced. A bound copy is the one that
+/// all tasks use. A generation is a timestamp by which the newest copy is found after a cluster restore.
 /// </summary>
 internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
 {
@@ -43,7 +44,7 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         Hostname = node.Description.Hostname,
     };
 
-    /// <summary>Raises the generation of an additional copy, and of one that becomes current or stale.</summary>
+    /// <summary>Raises the generation of an additional copy, and of one that becomes or ceases to be stale.</summary>
     public Volume Put(Volume volume)
     {
         var copies = Load(volume.Name);

@@ -7,7 +7,8 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// The part of <see cref="InUse"/> that decides which copies must not be deleted. A copy is a volume on one node. Pure.
+/// The part of <see cref="InUse"/> that decides which copies must not be deleted. A copy is a volume on one node. It is
+/// bound if all tasks use it, and stale if it was replaced. A hold reserves it for a backup, restore or move. Pure.
 /// </summary>
 public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
@@ -87,7 +88,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)
         || Users.IsMissing(copy);
 
-    /// <summary>Scaling down releases the highest slots. Scaling to 0 only stops a service: none is released.</summary>
+    /// <summary>Scaling down gives up the highest slots. Scaling to 0 only stops a service, and keeps all.</summary>
     private IEnumerable<int> SlotsOf(Service service)
     {
         var mode = service.Spec.Mode;

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Updates volumes from the statuses of their tasks. It runs in the transaction that stores the statuses, because an
-/// ended task may be deleted before a controller sees it. Pure.
+/// ended task may be deleted before a controller sees it. A copy is a named volume on one node. Pure.
 /// </summary>
 public static class VolumeProgress
 {
@@ -19,7 +19,7 @@ public static class VolumeProgress
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
                 Update(state, draft, task, mount, neverCreated);
-        // A task that resumed during a backup, restore or move may have changed the data, which breaks that hold.
+        // A task that resumed during a backup, restore or move may have changed the data that its hold had reserved.
         foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
             if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
                 draft.Put(held with { Hold = hold with { IsBroken = true } });
@@ -56,7 +56,7 @@ public static class VolumeProgress
     private static bool IsRejectedOrShutDown(ServiceTask task) =>
         task.Status.State is TaskState.Rejected or TaskState.Shutdown;
 
-    /// <summary>The slot moves only now that its new task runs: until then the old node may still return.</summary>
+    /// <summary>The slot changes copies only now that its new task runs: until then the old node may return.</summary>
     private static void CompleteFailover(StateSnapshot state, VolumeDraft draft, Volume target, string slot)
     {
         if (draft.OfSlot(target.Name, slot) is { } source)

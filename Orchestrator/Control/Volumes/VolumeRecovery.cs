@@ -5,9 +5,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Repairs the volume table after a cluster restore. Each node stores an identity beside its copy of a volume, which
-/// may be newer than the restored table. The copy with the highest generation (a timestamp) wins, so nodes may
-/// reconnect in any order. Pure; one instance for each decision.
+/// Repairs the volume table after a cluster restore. Here a "row" is in the table, and a "copy" is a volume on one node
+/// as the node reports it, from an identity file that may be newer than the table. A copy is current, or stale after a
+/// successor has replaced it. The highest generation (the time of that change) wins, so nodes may reconnect in any
+/// order. Pure; one instance for each decision.
 /// </summary>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
@@ -22,6 +23,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     public ImmutableArray<Change> Decide()
     {
+        // Current copies come first, because a stale one becomes active if its name has no other complete row yet.
         var reported = node.Description.Volumes!.Volumes
             .Where(found => found is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
             .OrderBy(found => found.Identity!.IsStale).ThenByDescending(found => found.Identity!.Generation);
@@ -38,8 +40,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     }
 
     /// <summary>
-    /// Another restore of this cluster, such as a test, wrote the copy on a host that was not yet one of this cluster's
-    /// nodes. Its high generation proves nothing, so only a user may make it current.
+    /// Another restore (fork) of this cluster, such as a test, wrote the copy on a host that was not yet one of this
+    /// cluster's nodes. Its high generation proves nothing, so only a user may make it current.
     /// </summary>
     private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.Fork is { } fork
         && !state.Cluster!.Forks.Any(known => known.Id == fork)
@@ -80,7 +82,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             RecordCurrent(copy);
     }
 
-    /// <summary>A node rejects a removal with an older generation than its copy, so that removal is replaced.</summary>
+    /// <summary>The name was removed. A removal older than the copy is replaced, since the node rejects it.</summary>
     private void RecordRemoved(Volume copy, Volume tombstone)
     {
         var existing = _draft.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
@@ -112,6 +114,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private void RecordCurrent(Volume copy)
     {
         var peers = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
+        // The table wins if it has a row that is at least as new, or records a removal or a later reset.
         if (peers.Any(row => row.Generation >= copy.Generation || Removes(row, copy))
             || (!Array.Exists(peers, row => row.IsActive) && WasResetAfter(copy)))
             return;
@@ -143,7 +146,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private ImmutableArray<string> Replace(Volume row, Volume copy)
     {
         var users = VolumeHolds.UsersOf(state, row);
-        // Only some replicas have failed over: the copy still has the data of the others.
+        // Only some replicas have failed over, to other data (another lineage): the row keeps the remaining slots.
         if (row.IsPerNode && copy.IsPerNode && row.NodeId != copy.NodeId && row.Lineage != copy.Lineage)
         {
             Evict(users.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
@@ -169,7 +172,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
 
-    /// <summary>At most one of the two can be current.</summary>
+    /// <summary>At most one of the two can be current. A bound copy is the one that all tasks use.</summary>
     private static bool Competes(Volume row, Volume copy) => row.IsActive && (row.NodeId == copy.NodeId
         || (copy.IsBound ? row.IsBound || !row.Slots.IsEmpty : row.Slots.Intersect(copy.Slots).Any()));
 }

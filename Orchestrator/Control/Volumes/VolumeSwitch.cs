@@ -1,8 +1,8 @@
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Records a new copy of a volume while a move or a restore fills it, and then switches the volume name to it. A hold
-/// reserves the copies meanwhile. Pure.
+/// Records a new copy (a volume on one node) while a move or a restore fills it, and then switches the volume name to
+/// it. Tasks use only active copies, never stale ones. A hold reserves the copies meanwhile. Pure.
 /// </summary>
 internal static class VolumeSwitch
 {

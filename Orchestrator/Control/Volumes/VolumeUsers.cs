@@ -14,14 +14,14 @@ public sealed class VolumeUsers(StateSnapshot state)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
         select (Name: name, User: task)).ToLookup(use => (use.Name, use.User.NodeId), use => use.User);
 
-    /// <summary>Tasks that use the copy, or wait for it.</summary>
+    /// <summary>Tasks that use this copy (the volume on one node), or are unplaced and wait for it.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
         ? Tasks[(volume.Name, volume.NodeId)].Concat(Tasks[(volume.Name, null)].Where(
             task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot)
                 || state.SpecOf(task).Mode.IsPerNode)))
         : [];
 
-    /// <summary>The node's complete inventory lacks a volume that it once had, or shows it as superseded.</summary>
+    /// <summary>The node's complete inventory lacks a volume that it once had, or shows that it was replaced.</summary>
     public bool IsMissing(Volume volume) => volume.IsCreated
         && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
         && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes

@@ -76,7 +76,7 @@ public sealed class WriterGate
         : (old.NodeId ?? old.PinnedNode) == task.NodeId
             || (!isShared && (old.PinnedNode is null || task.PinnedNode is null));
 
-    /// <summary>Includes pending tasks: the scheduler may still place one whose service was just removed.</summary>
+    /// <summary>Allowed to start, and not ended. Even a removed service's pending task may still be placed.</summary>
     public static bool MayRun(ServiceTask task) => task.IsReleased && !task.Status.State.IsTerminal();
 
     private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>

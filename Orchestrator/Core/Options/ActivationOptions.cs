@@ -48,7 +48,7 @@ public static class ActivationOptions
     public static bool ScalesToZero(IReadOnlyDictionary<string, string> labels) =>
         AutoscaleOptions.Policy.Read(labels) is { Min: 0 };
 
-    /// <returns>null unless the service is interrupted or may scale to zero</returns>
+    /// <returns>null unless the service may scale to zero, or is interrupted by a planned outage</returns>
     public static HoldPolicy? HoldOf(ServiceSpec spec, bool isInterrupted) => isInterrupted || ScalesToZero(spec)
         ? new() { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec), IsInterrupted = isInterrupted }
         : null;

@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The security settings that only an agent with <see cref="AgentAbilities.Teams"/> applies.</summary>
+/// <summary>The security settings that need <see cref="AgentAbilities.Teams"/> (namespace support).</summary>
 public static class SecurityFeatures
 {
     /// <summary>The first feature of the spec that an agent of version 0.2 or earlier would ignore.</summary>

@@ -8,8 +8,8 @@ using Orchestrator.Manager.Clustering;
 namespace Orchestrator.Executable.Clustering;
 
 /// <summary>
-/// Checks a manager's advertised address. An address that the host lacks may be outdated, belong to the original of a
-/// clone, or be forwarded by NAT.
+/// Checks a manager's advertised address. An address that the host lacks may be outdated, be forwarded by NAT, or
+/// belong to the original of which this host is a clone, such as a copied VM with the same node identity.
 /// </summary>
 internal static class AdvertisedAddress
 {

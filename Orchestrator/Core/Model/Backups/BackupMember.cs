@@ -3,13 +3,13 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// The replica in which a dump command runs, for a volume name with a slot template. A lineage is an ID for a volume's
-/// data that survives moves and restores.
+/// The member (one replica of a database) in which a dump command runs, if each replica has its own volume of the same
+/// data. A lineage is an ID for a volume's data that survives moves and restores.
 /// </summary>
 [MessagePackObject]
 public sealed record BackupMember
 {
-    /// <summary>Without a namespace prefix. Before a restore starts: the user's choice, or empty.</summary>
+    /// <summary>The member's, without a namespace prefix. Until a restore starts: a user's choice, or empty.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
     /// <summary>For a backup, the lineage of the data that the replicas share.</summary>
@@ -18,6 +18,6 @@ public sealed record BackupMember
     /// <summary>The lineages of the replicas' own volumes. The shared lineage lasts while one of them does.</summary>
     [Key(2)] public ImmutableArray<string> Copies { get; init; } = [];
 
-    /// <summary>The members in which this backup has failed.</summary>
+    /// <summary>The volume names of the members in which this backup has failed.</summary>
     [Key(3)] public ImmutableArray<string> Failed { get; init; } = [];
 }

@@ -89,7 +89,7 @@ public sealed record BackupSettings
 
     [Key(5)] public TimeSpan MaxDowntime { get; init; }
 
-    /// <summary>The template's volumes are replicas. Runs and snapshots then have the template's name.</summary>
+    /// <summary>Only one of a database's replicas is dumped. Runs and snapshots have the template's name.</summary>
     [Key(6)] public bool DumpsOneMember { get; init; }
 
     /// <summary>Reads a dump from standard input, in a restore that names no command.</summary>

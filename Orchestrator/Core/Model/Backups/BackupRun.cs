@@ -59,8 +59,8 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     [Key(19)] public string Warning { get; init; } = "";
 
     /// <summary>
-    /// For a backup, the <see cref="Model.Volume.Lineage"/> (data identity) of the volume's accepted data. For a
-    /// restore, the lineage that the volume gets; empty to keep its own.
+    /// A lineage is an ID of a volume's data, and changes when the volume starts over. For a backup, the lineage whose
+    /// snapshots count as good. For a restore, the lineage that the volume gets; empty to keep its own.
     /// </summary>
     [Key(20)] public string Lineage { get; init; } = "";
 
@@ -82,10 +82,10 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
     [Key(26)] public bool IsOnNetworkStorage { get; init; }
 
-    /// <summary>Null unless <see cref="Volume"/> is a slot template.</summary>
+    /// <summary>The replica that runs the command; null unless <see cref="Volume"/> is a slot template.</summary>
     [Key(27)] public BackupMember? Member { get; init; }
 
-    /// <summary>The dump is loaded into a new copy instead of the running task.</summary>
+    /// <summary>The dump is loaded into a new copy of the volume instead of the running task.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }
 
     /// <summary>The new copy starts with the files of the current one, so data outside the dump stays.</summary>
@@ -151,6 +151,6 @@ public enum BackupPhase
     Succeeded = 8,
     Failed = 9,
 
-    /// <summary>Waits for an isolated task on the new copy, before <see cref="Importing"/>.</summary>
+    /// <summary>Waits for a task without traffic on the new copy, before <see cref="Importing"/>.</summary>
     Starting = 10,
 }

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Routes that a service still serves after their removal, until their new owner is ready.</summary>
+/// <summary>HTTP routes that a service's spec has lost. It serves them until their new service is ready.</summary>
 [MessagePackObject]
 public sealed record FormerRoutes
 {
@@ -11,7 +11,7 @@ public sealed record FormerRoutes
     /// <summary>The gateway's options as they were when the spec had the routes.</summary>
     [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
 
-    /// <summary>The names of other services' pending routes whose requests still match a wider route here.</summary>
+    /// <summary>Other services' new routes (host and path) that a shorter path or wildcard here still serves.</summary>
     [Key(2)] public ImmutableArray<string> Covered { get; init; } = [];
 
     /// <summary>The deployment no longer has the service, so its tasks stay as they are until it is pruned.</summary>

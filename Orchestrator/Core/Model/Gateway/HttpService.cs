@@ -24,7 +24,7 @@ public sealed record HttpService
 
     [Key(5)] public bool LogsRequests { get; init; }
 
-    /// <summary>Null unless the service may scale to zero, or is interrupted.</summary>
+    /// <summary>Request queueing; null unless the service may scale to zero, or has a planned outage.</summary>
     [Key(6)] public HoldPolicy? Hold { get; init; }
 
     [Key(7)] public ImmutableArray<RouteScope> Scopes { get; init; } = [];

@@ -11,9 +11,9 @@ public sealed record ProxyNetwork
 
     [Key(1)] public string Namespace { get; init; } = "";
 
-    /// <summary>The services with domains that its tasks can also reach directly.</summary>
+    /// <summary>The services with domains ("sites") on this network, which its tasks can also reach directly.</summary>
     [Key(2)] public ImmutableArray<ServiceId> Sites { get; init; } = [];
 
-    /// <summary>The link between the host and its router, which all outside clients pass.</summary>
+    /// <summary>The link from the host to the node's overlay router, which all outside clients pass.</summary>
     [Key(3)] public bool IsUplink { get; init; }
 }

@@ -8,7 +8,7 @@ public sealed record ImageStreamRequest : StreamRequest
 {
     [Key(0)] public ImageOperation Operation { get; init; }
 
-    /// <summary>The reference of a pushed image; for <see cref="ImageOperation.Untag"/>, a name and tag.</summary>
+    /// <summary>A <see cref="PushedImage"/>'s reference; for <see cref="ImageOperation.Untag"/>, name:tag.</summary>
     [Key(1)] public string Image { get; init; } = "";
 
     /// <summary>Digests of the uncompressed layers, lowest first.</summary>

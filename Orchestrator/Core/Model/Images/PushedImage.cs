@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// A node's copy of a pushed image. Nodes report their copies as engine labels, so every manager can resolve a tag and
-/// find a source without querying the nodes. The API hides these labels.
+/// A node's copy of an image that was pushed to the nodes instead of a registry. Nodes report their copies as engine
+/// labels, which the API hides, so every manager can resolve a tag and find a source without querying the nodes.
 /// </summary>
 /// <param name="Reference"><c>name:tag@digest</c></param>
 /// <param name="TaggedAt">

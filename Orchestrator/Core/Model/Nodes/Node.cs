@@ -161,7 +161,7 @@ public enum AgentAbilities
     /// <summary>Applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
     TaskSockets = 1024,
 
-    /// <summary>Separates the volumes and networks of namespaces, and applies the whole security context.</summary>
+    /// <summary>Namespace support: separates their volumes and networks. Applies the whole security context.</summary>
     Teams = 4096,
 
     /// <summary>Follows <see cref="TrustSettings"/>.</summary>
@@ -266,7 +266,7 @@ public enum NodeConditions
     /// <summary>The node stopped its tasks and left the cluster.</summary>
     Left = 1,
 
-    /// <summary>The node has been unreachable for so long that it has stopped its exclusive tasks by itself.</summary>
+    /// <summary>Unreachable for so long that it has stopped its exclusive (one per slot) tasks by itself.</summary>
     Fenced = 2,
 
     /// <summary>The host closed the session, so exclusive tasks may run there without a daemon to stop them.</summary>

@@ -4,6 +4,7 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>How a namespace shares the cluster with the others. One namespace with settings enables queues.</summary>
+/// <remarks>Each namespace is then a fair-share queue, as in Kueue or YARN. To reclaim is to preempt another.</remarks>
 [MessagePackObject]
 public sealed record QueueSettings
 {
@@ -91,7 +92,7 @@ public static class ResourceNames
     public static string OfGeneric(string kind) => kind is Cpu or Memory ? $"generic:{kind}" : kind;
 }
 
-/// <summary>Capacity on a node that the scheduler sets aside for a waiting task, ahead of other tasks.</summary>
+/// <summary>Capacity that the scheduler sets aside for a waiting task, like a pod's <c>nominatedNodeName</c>.</summary>
 [MessagePackObject]
 public sealed record Nomination
 {

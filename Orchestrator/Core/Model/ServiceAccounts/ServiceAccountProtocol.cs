@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>
 /// The tokens of all tasks of the node that have a service account; it replaces the previous set. Only for agents with
-/// <see cref="AgentAbilities.Teams"/>.
+/// <see cref="AgentAbilities.Teams"/> (namespace support).
 /// </summary>
 [MessagePackObject]
 public sealed record TaskTokenSet : ManagerMessage

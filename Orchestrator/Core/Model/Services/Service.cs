@@ -41,7 +41,7 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>The virtual addresses of <c>primary.NAME</c>, one per network; empty without a role probe.</summary>
     [Key(12)] public ImmutableArray<NetworkAddress> PrimaryAddresses { get; init; } = [];
 
-    /// <summary>The one-shot tasks that were running when a deployment changed the service. Its update waits.</summary>
+    /// <summary>The update waits for these tasks, such as a migration, which its deployment found running.</summary>
     [Key(13)] public ImmutableArray<TaskId> AwaitedTasks { get; init; } = [];
 
     /// <summary>The names of the routes that another service serves until this one is ready.</summary>

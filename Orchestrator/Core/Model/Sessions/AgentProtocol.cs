@@ -197,8 +197,8 @@ public sealed record Assignment
     [Key(25)] public RestartPolicy? InPlaceRestart { get; init; }
 
     /// <summary>
-    /// If not null, the task counts as running only after it has listened on its HTTP ports and been ready for this
-    /// long. Can change while the task starts.
+    /// Like Kubernetes' <c>minReadySeconds</c>. If not null, the task counts as running only after it has listened on
+    /// its HTTP ports and been ready for this long. Can change while the task starts.
     /// </summary>
     [Key(26)] public TimeSpan? Trial { get; init; }
 
@@ -215,8 +215,8 @@ public sealed record Assignment
     [Key(29)] public bool MustListen { get; init; }
 
     /// <summary>
-    /// The old tasks stay until the <see cref="Trial"/> ends, so a task that has passed a health check or probe counts
-    /// as running at once. Agents before version 0.5 keep it in Starting instead.
+    /// The old tasks stay as a fallback (standbys) until the <see cref="Trial"/> ends, so a task that has passed a
+    /// health check or probe counts as running at once. Agents before version 0.5 keep it in Starting instead.
     /// </summary>
     [Key(30)] public bool HasStandby { get; init; }
 

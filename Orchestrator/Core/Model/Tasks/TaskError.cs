@@ -40,13 +40,17 @@ public enum TaskErrorKind
     EngineEvent = 4,
 }
 
-/// <summary>What keeps requests from failing during a new task's <see cref="Assignment.Trial"/> (probation).</summary>
+/// <summary>How a new task spends its <see cref="Assignment.Trial"/>, Kubernetes' <c>minReadySeconds</c>.</summary>
 public enum TrialKind
 {
     None = 0,
+
+    /// <summary>The agent reports the task as starting, so it gets no requests.</summary>
     Node = 1,
+
+    /// <summary>The leader stores the task as starting, because its agent is older than version 0.4.</summary>
     Leader = 2,
 
-    /// <summary>The task already serves, and the old task stays as a standby.</summary>
+    /// <summary>The task already serves, and the old task keeps running as a fallback.</summary>
     Standby = 3,
 }

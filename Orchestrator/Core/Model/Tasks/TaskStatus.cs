@@ -89,7 +89,7 @@ public sealed record TaskStatus
         init => _rare = value == StoredDetails ? _rare : _rare with { Details = value };
     }
 
-    /// <summary>Read <see cref="Trial"/>.</summary>
+    /// <summary>A new task's trial is Kubernetes' <c>minReadySeconds</c>. Read <see cref="Trial"/>.</summary>
     [Key(15)] public TrialKind StoredTrial
     {
         get => _rare.Trial;
@@ -113,7 +113,7 @@ public sealed record TaskStatus
 
     public TrialKind Trial => StoredTrial == TrialKind.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
 
-    /// <summary>The task has run, but its node has not confirmed that it has passed its trial (probation).</summary>
+    /// <summary>The task has run, but its node has not confirmed that it stayed ready for its whole trial.</summary>
     public bool IsOnTrial => StoredTrial == TrialKind.Standby;
 
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>

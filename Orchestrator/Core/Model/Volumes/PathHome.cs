@@ -5,8 +5,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// A service's "home": the node that has its <c>ProjectPath</c> files, and to which its tasks are pinned. The home is
-/// not part of the spec, so no update or rollback changes it.
+/// A service's "home": the node that has its <c>ProjectPath</c> files. Its tasks are pinned there, as by a required
+/// node affinity. The home is not part of the spec, so no update or rollback changes it.
 /// </summary>
 [MessagePackObject]
 public sealed record PathHome

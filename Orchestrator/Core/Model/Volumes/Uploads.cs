@@ -2,7 +2,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Recognizes the secrets that <see cref="UploadNames.Target"/> marks as uploaded files.</summary>
+/// <summary>Recognizes uploads: secrets that carry the files of a relative bind mount in a Compose file.</summary>
 public static class Uploads
 {
     public const string Feature = "uploaded project files";

@@ -4,8 +4,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// A named local volume on one node. Most names have one row. Global services, replicas that share a name, resets and
-/// failovers leave several copies, with a row each.
+/// A "copy": a named local volume on one node. Most names have one row. Global services, replicas that share a name,
+/// resets (<c>volume reset</c>) and failovers leave several copies, with a row each. A copy is current or stale.
 /// </summary>
 [MessagePackObject]
 public sealed record Volume : IStoreObject, INamespaced
@@ -38,7 +38,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The engine has created it, so an agent must not create it again, empty.</summary>
     [Key(9)] public bool IsCreated { get; init; }
 
-    /// <summary>The engine's volume has <see cref="Id"/> as a label. Adopted volumes cannot be labelled.</summary>
+    /// <summary>The engine's volume has <see cref="Id"/> as a label. One that existed before cannot get it.</summary>
     [Key(10)] public bool IsLabelled { get; init; }
 
     /// <summary>Id of the pending <see cref="VolumeRemoval"/>; empty if there is none.</summary>
@@ -72,7 +72,7 @@ public sealed record Volume : IStoreObject, INamespaced
     public long Generation =>
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
 
-    /// <summary>Changes when the name starts over with other data, as after a reset or a failover.</summary>
+    /// <summary>The data's ID. A move keeps it; it changes when the name starts over, as after a reset.</summary>
     public string Lineage => Origin.Length > 0 ? Origin : Id;
 
     public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
@@ -88,6 +88,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>Tasks may use it.</summary>
     public bool IsActive => !IsStale && Removal.Length == 0;
 
+    /// <summary>Every task that mounts the name runs on this node, as with a bound local PersistentVolume.</summary>
     public bool IsBound => IsActive && !IsPerNode;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A hold reserves a volume's copy for one operation. Reset, removal and others are refused.</summary>
+/// <summary>Locks a copy (a volume on one node) for one operation. Reset, removal and others are refused.</summary>
 [MessagePackObject]
 public sealed record VolumeHold
 {
@@ -25,8 +25,8 @@ public sealed record VolumeHold
     [Key(5)] public bool IsBroken { get; init; }
 
     /// <summary>
-    /// A dump is being loaded into the active copy, whose tasks are isolated. The stale copy with the same hold becomes
-    /// active again if that fails.
+    /// A dump is being loaded into the active copy, whose tasks get no traffic. If that fails, the copy that it has
+    /// replaced, which has the same hold, becomes active again.
     /// </summary>
     [Key(6)] public bool IsLoading { get; init; }
 }

@@ -4,6 +4,7 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>
 /// The part of a <see cref="Volume"/> that its node stores beside the data, so that it outlives the managers' state.
+/// It describes a copy: a named volume on one node, which is current until another replaces it, and then stale.
 /// </summary>
 [MessagePackObject]
 public sealed record VolumeIdentity
@@ -37,7 +38,7 @@ public sealed record VolumeIdentity
     /// <summary>For a stale copy: the copy that replaced it. <see cref="Signature"/> does not cover it.</summary>
     [Key(9)] public VolumeSuccessor? Successor { get; init; }
 
-    /// <summary>The restored cluster that issued it; null for the original. Not signed.</summary>
+    /// <summary>The <see cref="ClusterFork"/> (a restore) that issued it; null for the original. Not signed.</summary>
     [Key(10)] public string? Fork { get; init; }
 
     public static VolumeIdentity Of(Volume copy) => new()

@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Identifies a volume in a node's engine.</summary>
+/// <summary>Identifies a copy: a named volume in one node's engine. A copy is current, or stale (replaced).</summary>
 [MessagePackObject]
 public sealed record VolumeReference
 {

@@ -54,8 +54,8 @@ public sealed class TemplateLexer
 
     private TemplateLexer(string text, bool isPortable) => (_text, _isPortable) = (text, isPortable);
 
-    /// <param name="isPortable">accept only what released nodes accept. Otherwise a quoted string may contain line
-    /// breaks and unknown escapes, and a comment ends with its action</param>
+    /// <param name="isPortable">accept only what agents of all versions accept. Otherwise a quoted string may contain
+    /// line breaks and unknown escapes, and a comment ends with its action</param>
     /// <exception cref="TemplateException">the template is not valid</exception>
     public static ImmutableArray<TemplatePiece> Split(string text, bool isPortable) =>
         new TemplateLexer(text, isPortable).Split();

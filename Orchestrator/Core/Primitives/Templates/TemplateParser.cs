@@ -3,6 +3,7 @@ using System.Globalization;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
+/// <remarks>Service templates use the smaller "portable" syntax; the CLI's <c>--format</c> uses the full one.</remarks>
 public sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
 {
     private readonly ImmutableArray<TemplatePiece> _pieces = TemplateLexer.Split(source, isPortable);
@@ -26,7 +27,7 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         _ => !isPortable,
     };
 
-    /// <param name="isPortable">accept exactly the syntax that released nodes accept, because another node may expand
+    /// <param name="isPortable">accept exactly the syntax that older agents accept, because another node may expand
     /// the template: fields of the dot, strings, calls, pipes, parentheses and <c>if</c></param>
     /// <param name="check">receives each field of the dot and each call, and throws to reject it</param>
     /// <exception cref="TemplateException">the template is not valid</exception>
@@ -77,7 +78,7 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         var block = new BlockNode(keyword, variables, condition, ParseList(depth, out var closer), [], position);
         if (closer == "else")
         {
-            // A chained block consumes the {{end}} of both. Released nodes do not check the token kind of its "if".
+            // A chained block consumes the {{end}} of both. Older agents do not check the token kind of its "if".
             if (isPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" })
                 return block with { Else = [ParseBlock(depth + 1)] };
             if (Next is not null)
