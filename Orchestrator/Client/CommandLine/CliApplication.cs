@@ -11,7 +11,7 @@ public static class CliApplication
     private static readonly TimeSpan GraceAfterInterrupt = TimeSpan.FromSeconds(2);
 
     /// <summary>Runs in the real process.</summary>
-    /// <param name="hostCommands">commands of the host itself (daemon, …); not enumerated unless needed</param>
+    /// <param name="hostCommands">added by the executable, such as <c>daemon</c>; not enumerated unless needed</param>
     /// <param name="checkHost">see <see cref="CliContext.CheckHost"/></param>
     /// <returns>one of <see cref="ExitCode"/>, or the host command's exit code</returns>
     public static async Task<int> RunAsync(

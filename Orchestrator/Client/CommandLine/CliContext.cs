@@ -112,7 +112,7 @@ public sealed record CliContext
     public Func<Task<IReadOnlyList<FindingDto>>> CheckHost { get; init; } = () =>
         Task.FromResult<IReadOnlyList<FindingDto>>([]);
 
-    /// <summary>Commands of the host itself (daemon, …); not enumerated unless needed.</summary>
+    /// <summary>Commands that the executable adds, such as <c>daemon</c>; not enumerated unless needed.</summary>
     public IEnumerable<System.CommandLine.Command> HostCommands { get; init; } = [];
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;

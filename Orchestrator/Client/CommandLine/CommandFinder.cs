@@ -6,7 +6,6 @@ namespace Orchestrator.Client.CommandLine;
 internal sealed record FoundCommand(
     CommandEntry Entry, IReadOnlyList<string> Args, int Depth, string Path, IReadOnlyList<string> Aliases);
 
-/// <summary>Looks up a command in the catalog, and reports unknown commands.</summary>
 internal static class CommandFinder
 {
     public static FoundCommand Find(CommandEntry root, IReadOnlyList<string> words)

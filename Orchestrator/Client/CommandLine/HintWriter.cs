@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Applies hints to every message. It does not buffer, so a command must be written in one piece.</summary>
+/// <summary>Adds global flags to suggested commands. It does not buffer, so write each command in one piece.</summary>
 internal sealed class HintWriter(TextWriter target, CommandHints hints) : TextWriter
 {
     public CommandHints Hints => hints;

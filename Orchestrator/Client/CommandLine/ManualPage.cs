@@ -7,7 +7,7 @@ namespace Orchestrator.Client.CommandLine;
 /// <summary>Generates one man page from the help of all commands.</summary>
 internal static class ManualPage
 {
-    /// <param name="hosts">commands of the host itself</param>
+    /// <param name="hosts">the commands that the executable adds, such as <c>daemon</c></param>
     public static void Write(TextWriter output, string version, CommandEntry root, IEnumerable<Command> hosts)
     {
         output.WriteLine($".TH SWARMNET 1 \"\" \"swarmnet {version}\" \"User Commands\"");

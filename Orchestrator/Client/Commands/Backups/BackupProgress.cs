@@ -3,7 +3,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <summary>Follows backups and restores until they end. They continue if the command is interrupted.</summary>
+/// <summary>Follows runs (backups and restores) until they end. They continue if the command is interrupted.</summary>
 internal static class BackupProgress
 {
     private const int BarWidth = 20;
@@ -77,7 +77,7 @@ internal static class BackupProgress
         }
     }
 
-    private static bool HasEnded(BackupRunDto run) => run.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
+    private static bool HasEnded(BackupRunDto entry) => entry.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
 
     /// <returns>whether the run succeeded</returns>
     private static bool Report(Invocation run, BackupRunDto ended)
@@ -108,11 +108,11 @@ internal static class BackupProgress
         return true;
     }
 
-    private static string NameOf(BackupRunDto run) => run.Volume.Length > 0 ? run.Volume : "the cluster state";
+    private static string NameOf(BackupRunDto entry) => entry.Volume.Length > 0 ? entry.Volume : "the cluster state";
 
-    private static string StepOf(BackupRunDto run) => run.Phase switch
+    private static string StepOf(BackupRunDto entry) => entry.Phase switch
     {
-        _ when run.Waiting is { } reason => $"waiting: {reason}",
+        _ when entry.Waiting is { } reason => $"waiting: {reason}",
         "preparing" => "opening the repository",
         "precopying" => "uploading while the tasks run",
         "stopping" => "stopping the tasks",
@@ -124,14 +124,14 @@ internal static class BackupProgress
         var other => other,
     };
 
-    private static string BarOf(BackupRunDto run)
+    private static string BarOf(BackupRunDto entry)
     {
-        if (run.BytesDone == 0 || run.Phase is "stopping" or "pruning")
+        if (entry.BytesDone == 0 || entry.Phase is "stopping" or "pruning")
             return "";
-        if (run.BytesTotal == 0)
-            return $" {Amounts.OfBytes(run.BytesDone)}";
-        var filled = new string('=', (int)(BarWidth * Math.Min(1.0, (double)run.BytesDone / run.BytesTotal)));
-        return $" [{filled,-BarWidth}] {Amounts.OfBytes(run.BytesDone)} of {Amounts.OfBytes(run.BytesTotal)}";
+        if (entry.BytesTotal == 0)
+            return $" {Amounts.OfBytes(entry.BytesDone)}";
+        var filled = new string('=', (int)(BarWidth * Math.Min(1.0, (double)entry.BytesDone / entry.BytesTotal)));
+        return $" [{filled,-BarWidth}] {Amounts.OfBytes(entry.BytesDone)} of {Amounts.OfBytes(entry.BytesTotal)}";
     }
 
     private static string Truncate(string line, int width) => line[..Math.Clamp(width - 1, 0, line.Length)];

@@ -4,6 +4,7 @@ using Orchestrator.Client.Commands.Volumes;
 
 namespace Orchestrator.Client.Commands.Backups;
 
+/// <summary>A slot template is a volume name with <c>{{.Task.Slot}}</c>. Its members are the slots' volumes.</summary>
 internal static class VolumeBackupCommand
 {
     private static readonly string[] Actions = ["--rm", "--show", "--cancel"];

@@ -128,6 +128,7 @@ internal static class ImportCommands
             import.Log($"{unit} is already in swarmnet.");
         var plans = CutoverPlan.For(state, units);
         var objects = new ObjectPlan(state, NamedUnits(run));
+        // A resumed cutover has already accepted its warnings, so only blockers can stop it.
         if (plans.All(plan => plan.IsInProgress))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
         await ObjectImport.RunAsync(

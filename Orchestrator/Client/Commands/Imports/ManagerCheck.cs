@@ -4,7 +4,7 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Validates and places each service in a dry run on swarmnet's managers, before Swarm stops any.</summary>
+/// <summary>Before Docker Swarm stops any service, validates and places each in a dry run on swarmnet.</summary>
 internal static class ManagerCheck
 {
     /// <summary>The spec with swarmnet's ids, without the secrets and configs that do not exist yet.</summary>
@@ -77,7 +77,7 @@ internal static class ManagerCheck
         return spec;
     }
 
-    /// <summary>Replaces the mounts with a constraint, because the volumes are not bound to their nodes yet.</summary>
+    /// <summary>Replaces the mounts with a constraint, because swarmnet has no record of their nodes yet.</summary>
     private static ServiceSpecDto OnDataHosts(ServiceSpecDto spec, IReadOnlyList<string> hosts)
     {
         var task = spec.TaskTemplate!;

@@ -51,8 +51,7 @@ internal sealed class SecretSources(ImportRun import)
         $"secret {secret.Spec.Name}", $"its data is needed: add {FileFlag} {secret.Spec.Name}=FILE"
             + (ObjectPlan.NeedsFile(secret) ? "" : $", or {ReaderFlag} IMAGE"));
 
-    /// <summary>The task runs on the manager that this command is connected to, because only that engine can exec.
-    /// </summary>
+    /// <summary>The task runs on the connected manager, because this command can exec only on that engine.</summary>
     public async Task<Dictionary<string, byte[]>> ReadThroughTaskAsync(
         OldSwarm old, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
     {

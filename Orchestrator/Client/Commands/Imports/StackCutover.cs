@@ -10,8 +10,8 @@ using Orchestrator.Client.Specs;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Carries out a <see cref="CutoverPlan"/>. Each step is complete for all services before the next one. A claim marks
-/// this command as the only one that may change a Swarm service.
+/// Moves services from Docker Swarm to swarmnet. Each step is complete for all services before the next one. A claim
+/// marks this command as the only one that may change a Swarm service. A binding ties a volume or path to its node.
 /// </summary>
 internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
 {
@@ -78,7 +78,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         throw CutoverClaim.ClaimLost(move.Old);
     }
 
-    /// <summary>The next deployment removes the constraint for the data's node, but keeps a binding.</summary>
+    /// <summary>Ties host paths to their node. Unlike a constraint, a binding survives the next deployment.</summary>
     private async Task BindPathsAsync(ServiceMove move, CancellationToken ct)
     {
         var paths = TaskStorage.Of(move.Old, cluster).Where(storage => storage.Kind == StorageKind.HostPath)
@@ -98,8 +98,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         }
     }
 
-    /// <summary>Also makes the previous spec a stopped one, so that <c>docker service rollback</c> starts nothing.
-    /// </summary>
+    /// <summary>Also makes the previous spec a stopped one: <c>docker service rollback</c> starts nothing.</summary>
     private async Task MarkAsync(CutoverPhase phase, CancellationToken ct)
     {
         foreach (var move in plan.Services)

@@ -66,8 +66,7 @@ internal sealed class AppliedNamespace
         && !events.Contains("install", StringComparison.Ordinal)
         && !events.Contains("upgrade", StringComparison.Ordinal);
 
-    /// <summary>The origins of stored objects, and of those that an interrupted command created but did not store.
-    /// </summary>
+    /// <summary>The origins of stored objects, and of those that an interrupted command has only created.</summary>
     public static IReadOnlySet<string> OriginsIn(StackState state) => LiveOrigins(state)
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 

@@ -7,9 +7,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored objects before
-/// and after the change. Objects that the command names are sent in full; the others get only the difference between
-/// the two translations. An origin is an object's <c>Kind/name</c>. Pure.
+/// Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored Kubernetes
+/// objects into a stack, before and after the change. Objects that the command names are sent in full; the others get
+/// only the difference. An origin is an object's <c>Kind/name</c>, and a file is a secret or config. Pure.
 /// </summary>
 internal sealed class ApplySteps
 {

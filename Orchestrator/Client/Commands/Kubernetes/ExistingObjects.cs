@@ -6,7 +6,10 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Finds the objects of a namespace that manifests can refer to. Pure.</summary>
+/// <summary>
+/// Finds the Secrets, ConfigMaps and PersistentVolumeClaims of a namespace that manifests can refer to. A file is a
+/// swarmnet secret or config. One named <c>NAME.KEY</c> holds one key of its owner, the Secret or ConfigMap. Pure.
+/// </summary>
 internal static class ExistingObjects
 {
     /// <param name="stack">the stack being deployed; its objects are omitted, because its files define them</param>

@@ -135,7 +135,7 @@ internal sealed class HelmRelease
     }
 
     /// <summary>
-    /// Pre-hooks, workloads, then post-hooks. Each service follows its dependencies, so it never sees their last run.
+    /// Pre-hooks, workloads, then post-hooks. A service is sent after the jobs it awaits, so it never sees an old run.
     /// </summary>
     private IEnumerable<PlannedService> Ordered()
     {
@@ -190,7 +190,7 @@ internal sealed class HelmRelease
         };
     }
 
-    /// <summary>The value of <see cref="RunLabel"/>. An unchanged value marks the release as repeated.</summary>
+    /// <summary>The value of <see cref="RunLabel"/>. Sets <see cref="_repeatsRelease"/> if it is unchanged.</summary>
     private string RunIdOf(string name)
     {
         var job = _live.GetValueOrDefault(name);

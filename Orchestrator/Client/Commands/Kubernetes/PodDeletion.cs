@@ -11,7 +11,7 @@ internal static class PodDeletion
     {
         if (KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name) is not { } pod)
             return false;
-        // Only a StatefulSet's alias stays unique: otherwise a repeated command could reach another stack's Pod.
+        // Stacks can share a manifest name, so a repeated command could hit another Pod. A StatefulSet's stays unique.
         if (pod.Name != name && pod.TaskName is null)
             return false;
         if (!isDryRun)

@@ -4,15 +4,14 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// A three-way merge of service specs. Values that both translations share are never copied into the live spec: they
-/// come from a stored object, which a user with fewer permissions may have written. Pure.
+/// A three-way merge of service specs, as in <c>kubectl apply</c>. Values that the old and new spec share are never
+/// copied into the live one: they come from a stored manifest, which a less privileged user may have written. Pure.
 /// </summary>
 internal static class SpecMerge
 {
     public static bool AreSame(ServiceSpecDto first, ServiceSpecDto second) =>
         JsonNode.DeepEquals(ServiceClient.ToJson(first), ServiceClient.ToJson(second));
 
-    /// <summary>Applies the differences between the two translations to the live spec.</summary>
     public static ServiceSpecDto Onto(ServiceSpecDto live, ServiceSpecDto before, ServiceSpecDto after) =>
         ServiceClient.SpecFrom(
             Merge("", ServiceClient.ToJson(live), ServiceClient.ToJson(before), ServiceClient.ToJson(after))!);

@@ -61,6 +61,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
 
     private async Task AddAsync(BinarySource source, CancellationToken ct)
     {
+        // Use the selected cluster, or else that of a manager among the hosts, or else create one.
         var selected = run.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(run, ct);
         await group.ConnectAsync(ct);
         var binaries = await source.LoadAsync(group, ct);

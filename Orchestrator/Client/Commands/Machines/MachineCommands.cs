@@ -56,8 +56,7 @@ internal static class MachineCommands
             _ => throw CliException.Usage($"several nodes are named {text}: use a node ID or USER@HOST"),
         };
 
-    /// <summary>A selected cluster that does not respond is an error, so that no second one is created by accident.
-    /// </summary>
+    /// <summary>Fails if the selected cluster does not respond, so that no second one is created by accident.</summary>
     /// <returns>null if no context or host is selected and this computer is not a manager</returns>
     public static async Task<ApiClient?> SelectedClusterAsync(Invocation run, CancellationToken ct)
     {

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Watches a draining node until no task runs on it.</summary>
+/// <summary>Watches a draining node until no task runs on it. A budget is like a PodDisruptionBudget.</summary>
 internal static class DrainWatcher
 {
     private const int MaxListed = 5;
@@ -14,8 +14,7 @@ internal static class DrainWatcher
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Longer than the default deadline, which spares only tasks with a volume and a disruption budget.
-    /// </summary>
+    /// <summary>Exceeds the default drain deadline, which spares only tasks with a volume and a budget.</summary>
     private static readonly TimeSpan BlockedTimeout = TimeSpan.FromSeconds(70);
 
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)

@@ -11,7 +11,7 @@ namespace Orchestrator.Client.Commands.Nodes;
 /// </summary>
 internal sealed class NodeReplace(Invocation run)
 {
-    /// <summary>The number of volume groups restored in parallel. A namespace allows 16 concurrent restores.</summary>
+    /// <summary>Groups (volumes that share a task) restored at once. A namespace allows 16 restores at once.</summary>
     private const int BatchSize = 4;
 
     /// <summary>The plan lists the snapshots of every volume.</summary>
@@ -36,6 +36,7 @@ internal sealed class NodeReplace(Invocation run)
         var node = await PlanAsync(ct);
         ShowPlan();
         run.Error.Write(await run.Api.PathWarningsAsync(node.NodeId, ct));
+        // A volume with a reason is skipped. An included one is restored together with another volume.
         var restores = _volumes.FindAll(lost => lost.Volume is { Reason: null, Included: false });
         if (!run.IsOn("--force") && (!node.Removed || restores.Count > 0))
             await Confirmation.PromptAsync(run, QuestionFor(node, restores.Count > 0), ct);

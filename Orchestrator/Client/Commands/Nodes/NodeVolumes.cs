@@ -3,10 +3,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Warns about the volumes, in all namespaces, that tasks lose when a node is drained or removed.</summary>
+/// <summary>Warns about the copies (one node's data of a volume) that tasks lose in a drain or removal.</summary>
 internal static class NodeVolumes
 {
-    /// <summary>The managers' check of the data that a removal leaves on the host.</summary>
+    /// <summary>The managers' check of the data, in all namespaces, that a removal leaves on the host.</summary>
     public static async Task<NodeRemovalDto> CheckRemovalAsync(Invocation run, string node, CancellationToken ct)
     {
         if (await run.Api.CheckNodeRemovalAsync(run.Address, node, ct) is { } data)

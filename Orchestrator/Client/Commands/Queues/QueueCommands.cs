@@ -4,6 +4,7 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Queues;
 
+/// <summary>A queue is a namespace's share of the cluster. It borrows what it uses beyond its guarantee.</summary>
 internal static class QueueCommands
 {
     public static CliCommand BuildList() => new(

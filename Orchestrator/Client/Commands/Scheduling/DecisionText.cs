@@ -26,7 +26,7 @@ internal static class DecisionText
         { Nodes: 0 } => "the cluster has no nodes",
         { Fitting: 0, Nodes: 1 } => "the only node does not fit",
         { Fitting: 0 } => $"none of {next.Nodes} nodes fits",
-        { Alike: > 1 } => $"would go to any of {next.Alike} nodes with equal probability",
+        { Alike: > 1 } => $"would go to any of {next.Alike} nodes with equal probability", // tied for the best score
         _ => $"would go to {next.Best[0].Name}",
     };
 
@@ -66,7 +66,7 @@ internal static class DecisionText
         IReadOnlyList<string> spreadOver) =>
     [
         ("FAILURES", false, score => Text(score.Failures)),
-        ("UNMET WISHES", false, score => Text(score.UnmetWishes)),
+        ("UNMET WISHES", false, score => Text(score.UnmetWishes)), // soft constraints
         .. spreadOver.Select((key, level) => (
             $"TASKS IN {key}", true, (Func<NodeScoreDto, string>)(score => Text(score.TasksInBranches![level])))),
         ("TASKS OF SERVICE", false, score => Text(score.TasksOfService)),

@@ -59,7 +59,7 @@ internal static class ImagePinning
         var container = spec.Container();
         var reference = isNamed ? container.Image : StripDigest(container.Image);
         if (!ImageName.TryParse(reference, out var image) || image.Digest.Length > 0)
-            return; // a host program, or already pinned by the user
+            return; // the path of a program that runs without a container, or already pinned by the user
         try
         {
             var found = await run.Api.ResolveImageAsync(reference!, auth, ct);

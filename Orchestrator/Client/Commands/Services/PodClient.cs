@@ -4,10 +4,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Versions before 0.3 ignore the fields and parameters of pods, so the client checks first.</summary>
+/// <summary>Checks that the daemon supports pods and newer options, whose fields older versions ignore.</summary>
 internal static class PodClient
 {
-    /// <summary>Sends no request for a spec that uses no pod feature.</summary>
+    /// <summary>Checks the spec's newest feature, which implies the older ones. Without any, sends nothing.</summary>
     public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
         (NewestOptionOf(spec), FeatureOf(spec.TaskTemplate)) switch
         {

@@ -37,8 +37,7 @@ internal static class PodImages
         return auth;
     }
 
-    /// <summary>For an update of one container. A service stores one registry's credentials, preferably the main
-    /// image's.</summary>
+    /// <summary>For one container's update. A service stores one registry's login; the main image's wins.</summary>
     /// <returns>null keeps the stored credentials</returns>
     public static async Task<string?> CredentialsAsync(
         Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
@@ -49,7 +48,8 @@ internal static class PodImages
         if (registry != mainRegistry && mainRegistry is not null
             && await new CredentialStore(run.Context).FindAsync(mainRegistry, ct) is { } found)
         {
-            run.Error.WriteLine($"Warning: container {member.Name} gets no credentials: a service stores those of one "
+            run.Error.WriteLine(
+                $"Warning: container {member.Name} gets no credentials: a service stores those of one "
                 + $"registry, and the main image uses {mainRegistry}");
             return found.ToHeader();
         }

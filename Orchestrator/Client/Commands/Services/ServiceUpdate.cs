@@ -70,7 +70,7 @@ internal static class ServiceUpdate
         await SpecBuilder.UpdateAsync(run, spec, ct);
         if (wasAutoscaled && run.Has("--replicas") && AutoscaledService.PolicyOf(spec) is not null)
             throw AutoscaledService.CannotScale(name);
-        var member = spec.PodContainers().FirstOrDefault(container => container.Name == run.Text(PodFlags.Container));
+        var member = spec.PodContainers().FirstOrDefault(item => item.Name == run.Text(PodFlags.Container));
         string? auth = null;
         if (member is null)
             auth = await ImagePinning.ResolveAsync(run, spec, image, ct);

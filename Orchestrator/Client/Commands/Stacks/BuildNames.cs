@@ -8,8 +8,8 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Decides which images of a Compose file get a name that is private to the namespace: those that the caller builds
-/// privately, and those of which a private build already exists.
+/// Decides which images of a Compose file get a private name, which other namespaces can neither run nor replace: those
+/// that the caller builds privately, and those of which a private build already exists.
 /// </summary>
 internal static class BuildNames
 {
@@ -46,6 +46,7 @@ internal static class BuildNames
     }
 
     /// <summary>Scripts and other stacks refer to an administrator's builds by the names in the file.</summary>
+    /// <param name="isGenerated">the image has the default name, <c>STACK_SERVICE:latest</c></param>
     private static bool BuildsPrivately(IdentityDto caller, bool isGenerated)
     {
         if (!caller.Permissions.Contains("create built-image"))

@@ -17,6 +17,7 @@ internal static class DeployedBuilds
     /// <exception cref="ComposeException">the files have errors</exception>
     public static async Task<StackPlan> PlanAsync(Invocation run, ComposeInput input, CancellationToken ct)
     {
+        // The first pass collects the generated image names of services that have "build" but no "image".
         var unnamed = new HashSet<string>(StringComparer.Ordinal);
         StackPlan? plan = null;
         try

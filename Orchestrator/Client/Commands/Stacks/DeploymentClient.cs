@@ -19,7 +19,7 @@ internal static class DeploymentClient
     public static async Task<ulong?> GetDeploymentBasisAsync(this ApiClient api, CancellationToken ct) =>
         await api.GetFeaturesAsync(ct) is { ClusterFormat: >= DeploymentFormat } features ? features.Index : null;
 
-    /// <param name="isSubmission">false only validates it</param>
+    /// <param name="isSubmission">true stores it for the leader to execute; false only validates it</param>
     /// <returns>null if the deployment exceeds <see cref="DeploymentDto.MaxBytes"/></returns>
     public static async Task<DeploymentPlanDto?> PostDeploymentAsync(
         this ApiClient api, DeploymentDto deployment, bool isSubmission, CancellationToken ct)

@@ -23,6 +23,6 @@ internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps s
 
     public bool IsEmpty => !IsNew && Quota is null && Steps.IsEmpty;
 
-    /// <summary>For requests that precede the creation of the namespace.</summary>
+    /// <summary>The command in a namespace that exists, for requests that precede the creation of this one.</summary>
     public Invocation Existing => IsNew ? run.In(TargetNamespaces.Default) : run;
 }

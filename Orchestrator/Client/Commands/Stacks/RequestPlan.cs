@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Sends the requests of a deployment to a manager, which validates, orders and stores them.</summary>
+/// <summary>Has a manager validate and order a deployment's requests. A submission also stores them.</summary>
 internal static class RequestPlan
 {
     /// <summary>Above the manager's own limit, which allows for slow admission plugins.</summary>

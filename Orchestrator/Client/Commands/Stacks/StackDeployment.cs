@@ -3,7 +3,10 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Validates the requests of all namespaces together, and then submits them as one deployment.</summary>
+/// <summary>
+/// Validates the requests of all namespaces together, and submits them as one deployment that the leader executes. If
+/// the managers cannot take them together, the client sends them one by one (<see cref="StepwiseDeployment"/>).
+/// </summary>
 internal sealed class StackDeployment
 {
     private readonly IReadOnlyList<NamespaceStep> _steps;

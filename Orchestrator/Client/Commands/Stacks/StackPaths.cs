@@ -11,13 +11,14 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
 /// Keeps the services of a stack with the data in their project paths: bind mount sources such as <c>./data</c>, which
-/// are relative to the Compose file. A path is bound when the cluster has recorded the node that has its data.
+/// are relative to the Compose file. A path's name is that relative form, and its source is the absolute one. A path
+/// is bound when the cluster has recorded the node that has its data, which works like a node affinity.
 /// </summary>
 internal static class StackPaths
 {
     /// <summary>
-    /// Gives each project path the source that it had before. New paths of a remote client become uploads and volumes.
-    /// The cluster is not changed.
+    /// Gives each project path the source that it had before. New paths of a remote client become volumes or uploads
+    /// (secrets that hold the local files). The cluster is not changed.
     /// </summary>
     public static async Task<StackPlan> KeepSourcesAsync(Invocation run, StackPlan plan, CancellationToken ct)
     {

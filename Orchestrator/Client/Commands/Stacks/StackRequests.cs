@@ -12,7 +12,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
 /// Turns the steps of one namespace into requests, in this order: networks, secrets and configs, services, backup
-/// policies, removals. Parking gives a service interim domains, so that two services can swap theirs.
+/// policies, removals. A service name is like a Kubernetes Service. Binding a path ties a bind mount to the node that
+/// has its data. Parking gives a service interim domains, so that two services can swap theirs.
 /// </summary>
 internal sealed class StackRequests
 {

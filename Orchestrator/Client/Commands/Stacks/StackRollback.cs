@@ -65,7 +65,7 @@ internal static class StackRollback
         return exitCode;
     }
 
-    /// <summary>See <see cref="StepwiseDeployment"/>.</summary>
+    /// <summary>Sends the changes one by one, for managers before 0.5 or a rollback above one log entry.</summary>
     private static async Task<int> RunStepwiseAsync(
         Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {

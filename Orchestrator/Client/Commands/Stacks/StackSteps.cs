@@ -139,6 +139,7 @@ internal sealed record StackSteps
         ];
     }
 
+    /// <summary>The pruned services whose data gets a new writer, as after a rename. They must stop first.</summary>
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
         var handover = new Core.Model.WriterHandover<ServiceSpecDto>(

@@ -8,7 +8,7 @@ internal enum CutoverPhase
     /// <summary>Swarm is stopping the service. swarmnet has not touched its data.</summary>
     Stopping,
 
-    /// <summary>Swarm's containers have ended and the volumes are bound. swarmnet's service may exist.</summary>
+    /// <summary>Swarm's containers have ended, and swarmnet knows the volumes' nodes. Its service may exist.</summary>
     Switching,
 
     /// <summary>All services of the stack were created in swarmnet.</summary>
@@ -19,8 +19,8 @@ internal enum CutoverPhase
 }
 
 /// <summary>
-/// The state of one service's cutover. It is a label of the Swarm service, so one update stores it and stops the
-/// service, and any client can continue.
+/// The state of one service's cutover: its move from Docker Swarm to swarmnet. It is a label of the Swarm service, so
+/// one update stores it and stops the service, and any client can continue.
 /// </summary>
 /// <param name="Cluster">id of the swarmnet cluster</param>
 /// <param name="Saved">the original values of the fields that a cutover changes</param>
@@ -49,7 +49,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     /// <summary>Ids of the swarmnet services that a rollback removes, to find their tasks afterwards.</summary>
     public ImmutableArray<string> Removed { get; init; } = [];
 
-    /// <summary>Swarm's containers have ended, and swarmnet's volume bindings record where the data is.</summary>
+    /// <summary>Swarm's containers have ended, and swarmnet has recorded which node has each volume.</summary>
     public bool IsHandedOver => Phase is CutoverPhase.Switching or CutoverPhase.Moved;
 
     public static CutoverRecord Begin(JsonObject original, string cluster) => new(

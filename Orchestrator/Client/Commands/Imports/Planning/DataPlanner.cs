@@ -1,11 +1,12 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
+/// <summary>Ties a local volume to the node that has its data, like a PersistentVolume's node affinity.</summary>
 /// <param name="NodeId">the id of the swarmnet node</param>
 internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
 /// <summary>
-/// Finds the Swarm node that has each slot's data, for services that are cut over together. It reads the nodes from
-/// the tasks, then chooses the copy of each local volume, and finally checks that swarmnet can use those nodes.
+/// Finds the Swarm node that has each slot's data, for services that move to swarmnet together. It reads the nodes from
+/// the tasks, chooses among the copies (volumes of one name on several nodes), and checks that swarmnet can use them.
 /// </summary>
 internal sealed class DataPlanner
 {

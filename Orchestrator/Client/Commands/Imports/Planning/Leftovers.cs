@@ -23,6 +23,7 @@ internal sealed class Leftovers(
         foreach (var host in dataHosts.Distinct()
             .Where(host => !engines.Reachable.Contains(host) && !isAssumedDown(host)))
             yield return Unconfirmed(host);
+        // A held task has the constraint that stops its service, so it never starts.
         foreach (var task in tasks.Where(task => !CutoverRecord.IsHeld(task)
             && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected")))
             if (task.NodeId is not { Length: > 0 } node)

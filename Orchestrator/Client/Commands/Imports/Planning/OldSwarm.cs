@@ -64,7 +64,7 @@ internal sealed record OldSwarm
         .DistinctBy(task => (task.Slot, task.Slot == 0 ? task.NodeId : null));
 }
 
-/// <summary>A service of the old swarm.</summary>
+/// <summary>A Swarm service. It has a <see cref="Record"/> once its cutover (move to swarmnet) has begun.</summary>
 internal sealed class OldService
 {
     /// <param name="json">as the engine reports it, because the contracts omit fields that swarmnet lacks</param>

@@ -2,7 +2,7 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>The rollback of one service to Swarm.</summary>
+/// <summary>The rollback of one service to Swarm. Held tasks have the constraint that stopped it there.</summary>
 /// <param name="Record">updated with the nodes that have the data now</param>
 /// <param name="IsPerSlot">each slot has its own data, on more than one node</param>
 internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool IsPerSlot)
@@ -221,6 +221,7 @@ internal sealed class SwarmRollbackPlan
         return id;
     }
 
+    /// <summary>The hosts on which swarmnet has the slot's current data. Also reports the volume's blockers.</summary>
     private IEnumerable<string> HostsOf(string volume, OldService service, int slot)
     {
         var subject = $"volume {volume}";
@@ -230,7 +231,7 @@ internal sealed class SwarmRollbackPlan
         var active = copies.Where(NewCluster.IsActive).ToList();
         var ofSlot = active.FindAll(copy => service.IsGlobal || copy.Slots.Contains($"{service.Name}.{slot}"));
         var current = ofSlot.Count > 0 ? ofSlot : active.FindAll(copy => !copy.PerNode);
-        // Includes the users that have no task now: scheduled jobs, and services without replicas.
+        // Includes the services that have no task now: scheduled jobs, and services without replicas.
         var idle = _state.New.Services
             .Where(item => item.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
             .Select(item => item.Spec.Name!).ToList();

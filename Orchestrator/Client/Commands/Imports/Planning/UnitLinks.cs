@@ -13,8 +13,7 @@ internal sealed record UnitLink(string First, string Second, string? Risk, strin
         units.Contains(First) == units.Contains(Second) ? null : units.Contains(First) ? Second : First;
 }
 
-/// <summary>Finds the networks, names and data that stacks share. The overlays of the two systems are not connected.
-/// </summary>
+/// <summary>Finds the networks, names and data that stacks share. No overlay spans Swarm and swarmnet.</summary>
 internal static partial class UnitLinks
 {
     public static ImmutableArray<UnitLink> Of(ImportState state)

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Finds the absolute bind mount sources that pin a service to one node, and warns about the others.</summary>
+/// <summary>Finds the absolute bind mount sources that pin a service to a node, and warns about the others.</summary>
 internal static class AbsolutePaths
 {
     /// <summary>Existing services keep their placement: their data may be on several nodes already.</summary>

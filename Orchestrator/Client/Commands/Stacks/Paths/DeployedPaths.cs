@@ -7,7 +7,8 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
 /// The volumes, uploads and bind mounts that earlier deployments created for a stack's project paths: sources that are
-/// relative to the Compose file, such as <c>./data</c>. An upload is a secret that contains a path's local files.
+/// relative to the Compose file. A path's name is its relative form, such as <c>./data</c>. An upload is a secret that
+/// contains a path's local files. A binding is the cluster's record of the node that has a bind mount's data.
 /// </summary>
 internal sealed class DeployedPaths(
     string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)

@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// A volume is named after its path from the Compose file. If that file moves, <c>./data</c> becomes <c>../data</c> or
-/// <c>./app/data</c>, and the path keeps its first name.
+/// The volume that replaces a relative bind mount is named after the path from the Compose file (its name). If that
+/// file moves, <c>./data</c> becomes <c>../data</c> or <c>./app/data</c>, and the path keeps its first name.
 /// </summary>
 internal static class MovedPaths
 {

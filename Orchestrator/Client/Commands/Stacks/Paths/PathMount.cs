@@ -44,7 +44,7 @@ internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, stri
         if (secret is not null)
         {
             var file = owner with { Name = UploadNames.Target + Target };
-            // Pinned, so that all new files and the new image arrive in one revision.
+            // No automatic rotation, so that all new files and the new image arrive in one revision.
             var reference = new SecretReferenceDto { SecretName = secret, File = file, Follow = false };
             container.Secrets = [.. container.Secrets ?? [], reference];
         }

@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>A container's mount of a project path: a source that is relative to the Compose file.</summary>
-/// <param name="Name">see <see cref="PathNames"/></param>
+/// <param name="Name">the relative form, such as <c>./data</c>, which is the same in every checkout</param>
 internal sealed record PathUse(string Name, PlannedService Service, ContainerSpecDto Container, MountDto Mount)
 {
     public string Source { get; } = Mount.Source!;
@@ -15,8 +15,8 @@ internal sealed record PathUse(string Name, PlannedService Service, ContainerSpe
 }
 
 /// <summary>
-/// Decides which project paths stay bind mounts on the nodes. The others become uploads or volumes. The first
-/// deployment of a path decides for all later ones.
+/// Decides which project paths stay bind mounts on the nodes. The others become volumes, or uploads (secrets that hold
+/// the local files). The first deployment of a path decides for all later ones, so that its data stays in use.
 /// </summary>
 internal static class PathSelection
 {
@@ -32,7 +32,7 @@ internal static class PathSelection
             where mount.Type == "bind" && plan.ProjectPaths.ContainsKey(mount.Source!)
             select new PathUse(plan.ProjectPaths[mount.Source!], service, container, mount)).ToList();
         var mayMount = (await run.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
-        // The web UI sees no files.
+        // Needs local files, which the web UI lacks. On a node itself, a new stack uses bind mounts if it may.
         var uploads = run.Context.PathExists(plan.Folder)
             && (run.Address.SocketPath is null || !mayMount || deployed.HasUploadsOrVolumes);
         var volumes = deployed.VolumePaths([.. uses.Select(use => use.Name)]);

@@ -5,7 +5,8 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
 /// Replaces bind mounts of project paths (relative to the Compose file, such as <c>./data</c>). A path that tasks write
-/// to becomes a volume, seeded with the local files. Other paths become uploads: secrets that contain the local files.
+/// to becomes a volume, seeded (first filled) with the local files. Other paths become uploads: secrets that contain
+/// the local files. A root is one such volume or upload, and a name is the relative form of a path.
 /// </summary>
 /// <param name="uses">the result of <see cref="PathSelection"/></param>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
@@ -190,6 +191,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, location) : null;
         var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
         Describe(root, mounts, mayHaveData, isUploaded: earlier is not null);
+        // The earlier upload stays if a read-only path is missing here, or if a volume's path has no local files.
         var keepsUpload = root.Volume is null ? tree is { Root: null, Problem: null } : !tree.HasFiles;
         if ((earlier is not null && keepsUpload) || (root.Volume is not null && tree.IsEmpty))
             return earlier;

@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// Version 0.3 uploaded nothing, so its scripts copy a project to the nodes before they deploy it. A path that cannot
-/// be uploaded stays a bind mount if a node has such a copy.
+/// Version 0.3 did not upload the sources of relative bind mounts, so its scripts copy a project to the nodes before
+/// they deploy it. A path that is too large or unreadable for an upload stays a bind mount if a node has such a copy.
 /// </summary>
 internal static class SyncedPaths
 {
