@@ -1,8 +1,8 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Runs tasks on a host. Calls are idempotent by task ID and member, so a daemon can repeat them after a crash.
-/// The runtime only sees and changes containers labelled as this cluster's tasks.
+/// Runs tasks on a host. Calls are idempotent by task ID and container name (a pod has several), so a daemon can repeat
+/// them after a crash. The runtime only sees and changes containers labelled as this cluster's tasks.
 /// </summary>
 public interface IContainerRuntime : IAsyncDisposable
 {
@@ -63,9 +63,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// </summary>
     IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct);
 
-    /// <summary>
-    /// Streams the container's log lines in order. Ends at the log's end, or with the container when following.
-    /// </summary>
+    /// <summary>Streams log lines in order. Ends at the log's end, or with the container when following.</summary>
     IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct);
 
     Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct);
@@ -138,7 +136,7 @@ public sealed record RuntimeTask(
     /// <summary>Null for a task with one container.</summary>
     public PodRole? Pod { get; init; }
 
-    /// <summary>Separate from the container's mounts. The agent creates and deletes their directories.</summary>
+    /// <summary>Like emptyDir. Not among the container's mounts: the agent manages their directories.</summary>
     public ImmutableArray<ScratchMount> Scratch { get; init; } = [];
 
     /// <summary>A secret: never logged.</summary>
@@ -164,9 +162,7 @@ public sealed record RuntimeTask(
 
 /// <summary>A network that a container joins.</summary>
 /// <param name="Name">the user-facing name; the engine may already have another network with this name</param>
-/// <param name="Attachment">
-/// passed to the <c>swarmnet</c> driver when the container joins; empty for other drivers
-/// </param>
+/// <param name="Attachment">for the <c>swarmnet</c> driver when the container joins; empty for other drivers</param>
 public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment)
 {
     public ImmutableArray<string> Aliases { get; init; } = [];

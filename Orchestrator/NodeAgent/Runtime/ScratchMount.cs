@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>A container's mount of a scratch volume.</summary>
+/// <summary>A container's mount of a scratch volume, which is Kubernetes' emptyDir.</summary>
 /// <param name="Directory">the volume on this host</param>
 /// <param name="Pin">a host path, out of the task's reach, to which the subpath is bind-mounted for an engine</param>
 public sealed record ScratchMount(string Directory, string Pin, string Target)

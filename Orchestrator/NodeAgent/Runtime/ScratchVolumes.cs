@@ -8,8 +8,8 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// The directories of scratch volumes: <c>TASK/NAME</c> below the root. No runtime knows them as volumes. Every call
-/// can be repeated after a crash.
+/// The directories of scratch volumes (Kubernetes' emptyDir): <c>TASK/NAME</c> below the root. No runtime knows them as
+/// volumes. Every call can be repeated after a crash.
 /// </summary>
 /// <param name="agentDirectory">the root is beside it, because a forced leave deletes it while tasks run</param>
 public sealed class ScratchVolumes(string agentDirectory)
@@ -29,9 +29,8 @@ public sealed class ScratchVolumes(string agentDirectory)
 
     /// <summary>Creates the volumes that are missing.</summary>
     /// <param name="engineMounts">the engine's mount namespace, if it is not the daemon's</param>
-    /// <param name="pinsSubpaths">
-    /// set just before an engine starts the container: an earlier container may have created or replaced the subpath
-    /// </param>
+    /// <param name="pinsSubpaths">calls <see cref="Pin"/>. Set just before an engine starts the container: an earlier
+    /// container may have created or replaced the subpath</param>
     /// <exception cref="RuntimeException">Rejected: a system call failed</exception>
     public static Task CreateAsync(ImmutableArray<ScratchMount> mounts, string? engineMounts, bool pinsSubpaths) =>
         DedicatedThread.RunIsolatedAsync(() =>

@@ -52,7 +52,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
         Replace(CaFile, set.CaCertificate, isSecret: false);
         Replace("hosts", string.Concat(set.Hosts.Select(host => host + "\n")), isSecret: false);
         Replace(TokenFile, token, isSecret: true);
-        // GiveTo may have run meanwhile.
+        // SetOwner may have run meanwhile.
         Protect($"{FilesPath}/{TokenFile}", isSecret: true);
     }
 

@@ -4,8 +4,9 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Stores the identity of a volume's local copy beside its <c>_data</c> directory, on both runtimes. There it is hidden
-/// from containers, is deleted with the volume, and survives a loss of the daemon's state. Docker labels cannot change.
+/// Stores a volume copy's identity: a signed record of which volume it is, and whether it is current or stale, from
+/// which managers recover after a cluster restore. Docker labels cannot change, so it is a file beside <c>_data</c> on
+/// both runtimes. There it is hidden from containers, is deleted with the volume, and outlives the daemon's state.
 /// </summary>
 internal static class VolumeIdentityFile
 {
@@ -54,7 +55,8 @@ internal static class VolumeIdentityFile
     private static string? PathOf(string? data) =>
         Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
 
-    /// <summary>The successor follows in the same format, and then the fork. Version 0.4 ignores both.</summary>
+    /// <summary>The identity of the copy that replaced this one follows in the same format, and then the fork (the
+    /// restored cluster that issued the identity). Version 0.4 ignores both.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,

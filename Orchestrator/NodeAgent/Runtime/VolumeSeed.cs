@@ -6,8 +6,8 @@ using Orchestrator.Core.Primitives.Archives;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Seeds a volume: writes uploaded files into it, but only while it holds nothing except an earlier upload. Files are
-/// never merged with data, because a database does not survive a foreign file beside its own.
+/// Seeds a volume: writes the project files that a client has uploaded into it, but only while it holds nothing except
+/// an earlier upload. Files are never merged with data: a database does not survive a foreign file beside its own.
 /// </summary>
 /// <param name="directory">the volume's data directory</param>
 /// <param name="entries">ordered so that each follows its folder</param>

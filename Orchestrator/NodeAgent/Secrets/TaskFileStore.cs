@@ -11,6 +11,7 @@ namespace Orchestrator.NodeAgent.Secrets;
 /// <summary>
 /// Holds the secrets and configs received from managers, and the files that tasks read. Both are in memory only.
 /// The files survive a daemon restart; the received content does not, and is requested again. Thread-safe.
+/// A provided secret gets its value for each task from a plugin (its driver). An upload is a secret with project files.
 /// </summary>
 /// <param name="root">
 /// a tmpfs folder that exists only while it has content; empty if this host cannot provide secrets and configs

@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Secrets;
 
 /// <summary>
-/// Holds the uploads of one container in memory: unpacked if they are mounted read-only, and otherwise as they were
-/// sent, so that a volume can be filled without the managers.
+/// Holds one container's uploads (secrets that bundle a client's project files) in memory: unpacked if they are mounted
+/// read-only, and otherwise as they were sent, so that a volume can be filled without the managers.
 /// </summary>
 internal sealed class UploadFolder(string path, ContainerSpec container)
 {

@@ -12,8 +12,8 @@ using Orchestrator.NodeAgent.Volumes;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// One session with one manager: a bidirectional stream on which the agent receives assignments, and sends task
-/// statuses and heartbeats. The fence lets exclusive tasks run only while the node holds a lease from the leader.
+/// A bidirectional stream to one manager, on which the agent receives assignments, and sends statuses and heartbeats.
+/// The fence runs exclusive tasks (never two per slot) only while the node holds a lease from the leader.
 /// </summary>
 internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan ping)
 {

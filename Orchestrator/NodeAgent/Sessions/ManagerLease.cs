@@ -5,8 +5,9 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// The node's lease from the leader, which exclusive tasks need to run. It counts from when the renewal was sent, since
-/// the response may be delayed. It must survive a daemon restart but not a reboot, so its file needs no fsync.
+/// The node's lease from the leader, which exclusive tasks (never two per slot, even in a partition) need to run. It
+/// counts from when the renewal was sent, since the response may be delayed. It must survive a daemon restart but not a
+/// reboot, so its file needs no fsync.
 /// </summary>
 internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, ILogger log)
 {
@@ -65,7 +66,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
         }
     }
 
-    /// <returns>whether any of them was pending</returns>
+    /// <returns>whether a renewal up to this number was pending</returns>
     public bool Acknowledge(ulong number)
     {
         lock (_lock)

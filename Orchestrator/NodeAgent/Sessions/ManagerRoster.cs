@@ -54,7 +54,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         _order.Count < 2 ? ClusterConnector.ConnectTimeout : ConnectBackoff.Delay(_failures / _order.Count + 1, 0);
 
     /// <summary>The settings are from a stale leader: this node has seen a higher term, even in a past run.</summary>
-    /// <remarks>Terms of different incarnations are not comparable, because a restore resets them.</remarks>
+    /// <remarks>A restore resets the terms and changes the incarnation, so terms compare only within one.</remarks>
     public bool IsStale(SessionSettings settings) =>
         settings.Incarnation == Settings.Incarnation && settings.Term < Settings.Term;
 

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Prevents a task from resuming while a backup reads its volumes. A read registers before it checks the tasks, and a
-/// task records that it resumes before it ends the reads, so one of them always sees the other.
+/// Keeps a task that was stopped for a backup from resuming while the backup reads its volumes. A read registers before
+/// it checks the tasks, and a task records that it resumes before it ends the reads, so one always sees the other.
 /// </summary>
 internal sealed class BackupReads(Func<ImmutableArray<TaskRecord>> tasks)
 {

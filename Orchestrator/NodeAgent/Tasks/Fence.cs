@@ -7,8 +7,8 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Runs exclusive tasks only while the node has a lease from the leader. Their start is held back until the leader has
-/// responded, and they are fenced (stopped) when the lease expires, because another node may then take over.
+/// Runs exclusive tasks (never two per slot) only while the node has a lease from the leader. Their start is held back
+/// until the leader responds, and they are fenced (stopped) when the lease expires, as another node may then take over.
 /// </summary>
 internal sealed partial class Fence(AgentContext agent, RunnerTable runners, ManagerLease lease)
 {

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>The main process of a task that only waits for commands. An image need not have any such program.</summary>
+/// <summary>The main process of an <c>exec --new</c> task. It only waits; the image may lack <c>sleep</c>.</summary>
 internal static class IdleProgram
 {
     private const string Target = "/.swarmnet-idle";

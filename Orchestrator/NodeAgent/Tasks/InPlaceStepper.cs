@@ -12,8 +12,9 @@ public sealed record SuspendTask(bool Unhealthy = false) : Step.Call;
 public sealed record RestartTask : Step.Call;
 
 /// <summary>
-/// Stops and restarts the containers of a task that continues: for a <see cref="Suspension"/>, while its volumes must
-/// be at rest, and for an <see cref="Assignment.InPlaceRestart"/> after an exit or a failed check. Pure.
+/// Stops and restarts the containers of a task that continues: for a <see cref="Suspension"/>, while a backup, restore
+/// or move needs its volumes unused, and for an <see cref="Assignment.InPlaceRestart"/> after an exit or a failed
+/// check, as a kubelet does. A suspension takes precedence, because a restart would use the volumes. Pure.
 /// </summary>
 internal static class InPlaceStepper
 {
@@ -107,7 +108,7 @@ internal static class InPlaceStepper
         });
     }
 
-    /// <returns>null for an exclusive task, which must not run without a manager</returns>
+    /// <returns>null for an exclusive task (never two per slot), which must not resume without a manager</returns>
     private static DateTimeOffset? DeadlineOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
     {
         if (task.Assignment.Suspension is not { } requested)
@@ -136,6 +137,7 @@ internal static class InPlaceStepper
             return null;
         if (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
             return null;
+        // A host or engine shutdown does not count as a restart.
         if (ended.Interruption is not null && !task.Unhealthy)
             return new Step.Report(Restarting(task, now).WithError(RestartingError) with { Container = end.Container })
             {
@@ -144,7 +146,6 @@ internal static class InPlaceStepper
         return ScheduleRestart(task, ended, end, now);
     }
 
-    /// <summary>Counts the restart, and backs off if the container keeps exiting after short runs.</summary>
     private static Step.Report ScheduleRestart(
         TaskRecord task, ContainerObservation ended, TaskStatus end, DateTimeOffset now)
     {

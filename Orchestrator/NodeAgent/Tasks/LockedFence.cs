@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Stops exclusive tasks after lease expiry, as <see cref="Fence"/> does, on a locked manager, which has no
-/// agent.</summary>
+/// <summary>Stops exclusive tasks (never two per slot) when the node's lease expires, as <see cref="Fence"/> does, on a
+/// manager that awaits its autolock key and so has no agent.</summary>
 /// <param name="directory">the agent's data directory</param>
 internal sealed partial class LockedFence(string directory, Func<HostUptime> uptime, TimeProvider time, ILogger log)
 {

@@ -18,7 +18,7 @@ public sealed record LongRequests
     /// <summary>When the task first left load balancing. It rejoins only within a grace period from then.</summary>
     [Key(0)] public DateTimeOffset Since { get; init; }
 
-    /// <summary>The peers of the requests that are awaited, or that have had their grace period.</summary>
+    /// <summary>The proxy-side addresses of the requests that are awaited, or have had their grace period.</summary>
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
     /// <returns>null if the ordinary drain applies</returns>
@@ -28,6 +28,7 @@ public sealed record LongRequests
             return null;
         if (task.Status.AwaitsLongRequest)
             return Await(task, seen, since, now);
+        // After leaving load balancing a second time, all nodes must learn of that before the drain.
         if (task.LongRequests is not null && now >= since && now < since + TaskStepper.PropagationDelay)
             return new Step.Wait(since + TaskStepper.PropagationDelay);
         var first = task.LongRequests?.Since ?? since;
@@ -40,7 +41,8 @@ public sealed record LongRequests
 
     private static Step Await(TaskRecord task, InspectResult.Seen seen, DateTimeOffset since, DateTimeOffset now)
     {
-        if (now < since || now >= since + task.Grace || (seen.ProbedAt is not null && !seen.IsActive))
+        var haveRequestsEnded = seen.ProbedAt is not null && !seen.IsActive;
+        if (now < since || now >= since + task.Grace || haveRequestsEnded)
             return Report(task, isAwaiting: false, now) with { DrainingSince = now };
         return seen.ProbedAt + PollInterval is { } next && next > now
             ? new Step.Wait(next) { IsWatching = true }

@@ -24,7 +24,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private bool _listed;
     private volatile bool _anyShares;
 
-    /// <summary>Completes unless this host is a clone of another node. Restarts in place wait for it.</summary>
+    /// <summary>Completes unless another host is connected as this node. Container restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
 
     public TaskScratch Scratch => calls.Scratch;
@@ -104,7 +104,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     public void Dispose() => _stop.Dispose();
 
-    /// <param name="isFresh">whether the listing is current</param>
+    /// <param name="isFresh">whether the container listing in <see cref="_withoutRunner"/> is current</param>
     private TaskRecord Add(TaskRecord task, bool isFresh)
     {
         ImmutableArray<ContainerObservation>? listed = null; // unknown without a listing

@@ -12,7 +12,11 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Executes runtime calls for tasks, with bounded concurrency.</summary>
+/// <summary>
+/// Executes runtime calls for tasks, with bounded concurrency. A member is a pod's container other than the main one.
+/// Seeding copies a client's uploaded files into a volume, a scratch volume is Kubernetes' emptyDir, and an
+/// interruption is a host or engine shutdown that has ended a container.
+/// </summary>
 internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister lister, Func<NodeDescription> node)
     : IDisposable
 {
@@ -175,7 +179,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         var main = ToRuntime(task, member: null);
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
         var members = task.Template.PodContainers()
-            .Select(member => (member.Name, Spec: InMember(member.Name, () => ToRuntime(task.ViewOf(member), member))))
+            .Select(member =>
+                (member.Name, Spec: InMember(member.Name, () => ToRuntime(task.ViewOf(member), member))))
             .ToArray();
         main = await JoinAsync(main with { Notify = notify }, task, ct);
         await Scratch.CreateAsync(
@@ -331,7 +336,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             var context = TemplateContext.Of(task, node());
             var container = ResolveContainer(task, context);
             var uploaded = agent.Files.PrepareUploads(container, task.TaskId, member?.Name ?? "");
-            if (task.ServiceLabels.ContainsKey(OneOffLabels.Source))
+            if (task.ServiceLabels.ContainsKey(OneOffLabels.Source)) // exec --new: the task only waits for commands
                 (container, uploaded) = IdleProgram.Install(task.TaskId, container, uploaded, node(), agent.Files);
             return new RuntimeTask(
                 task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
@@ -362,7 +367,6 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         }
     }
 
-    /// <summary>Expands templates, and applies the namespace, variables, OOM score and socket settings.</summary>
     private ContainerSpec ResolveContainer(Assignment task, TemplateContext context)
     {
         var container = TemplateExpander.Expand(task.Template.Container, context);

@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>A task and the last observation of its container.</summary>
 public sealed record TaskAndContainer(TaskRecord Task, InspectResult Seen);
 
-/// <summary>Pure functions that apply the outcome of a step to a task's state.</summary>
+/// <summary>Pure functions that apply a step's outcome to a task. A dropped task was deleted by the managers.</summary>
 public static class TaskProgress
 {
     /// <summary>The retry backoff while the runtime does not respond.</summary>
@@ -122,7 +122,7 @@ public static class TaskProgress
     public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {
-            // The pod's other containers have to stop first. NotFound is final, although a dead one is still listed.
+            // A pod's other containers stop first. NotFound is final, although a dead container is still listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
                 when call is Step.Start or StartMember or RestartTask && view.Task.IsPod => new TaskAndContainer(
                     PodProgress.End(view.Task, TaskEnd.OnError(view.Task, error, moment.Now)),

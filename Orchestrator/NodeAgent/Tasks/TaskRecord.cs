@@ -69,7 +69,7 @@ public sealed record TaskRecord
     /// <summary>Consecutive short runs of the main container, which lengthen the delay of its restart.</summary>
     [Key(19)] public int ShortRuns { get; init; }
 
-    /// <summary>The current run of the main container passes its role probe.</summary>
+    /// <summary>The main container's current run passes the probe that finds the service's primary replica.</summary>
     [Key(20)] public bool IsPrimary { get; init; }
 
     /// <inheritdoc cref="TaskStatus.HasUnappliedUploads"/>
@@ -121,8 +121,8 @@ public sealed record TaskRecord
 
     /// <summary>
     /// The record to use after an agent restart. The saved state may predate an order to stop and replace the task,
-    /// so a task that had not started waits until the managers resend their assignments. An exclusive task also waits
-    /// for them before a restart in place.
+    /// so a task that had not started waits until the managers resend their assignments. An exclusive task (never two
+    /// per slot) also waits for them before it restarts its containers.
     /// </summary>
     public TaskRecord AfterRestart() =>
         Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Writes uploaded files into a container's volumes (<see cref="VolumeSeed"/>), on either runtime.</summary>
+/// <summary>Seeds a container's volumes: copies a client's uploaded files into them, on either runtime.</summary>
 internal sealed class TaskSeeds(AgentContext agent)
 {
     /// <summary>Enough to wait out a task that has a file open only briefly.</summary>
@@ -64,7 +64,7 @@ internal sealed class TaskSeeds(AgentContext agent)
         return true;
     }
 
-    /// <summary>The preparation has verified that this is the current copy.</summary>
+    /// <summary>Accepts any copy of the volume: the task's preparation has verified that it is current.</summary>
     private async Task<VolumeSeed> SeedAsync(
         TaskId starting, Mount mount, List<BundleEntry> entries, CancellationToken ct)
     {

@@ -40,7 +40,7 @@ public static class TaskStepper
 
     public static Step Next(TaskRecord task, InspectResult seen, DateTimeOffset now)
     {
-        var step = Decide(task, seen, now);
+        var step = Decide(task, seen, now); // for the main container alone; a restart or a pod may override it
         if (InPlaceStepper.Decide(task, seen, step, now) is { } inPlace)
             step = inPlace;
         else if (task.IsPod)
@@ -104,7 +104,8 @@ public static class TaskStepper
 
     /// <summary>
     /// Waits for open connections to finish, because many programs drop them on the stop signal. The managers have
-    /// already stopped new connections. Proxied requests get the stop grace period.
+    /// already stopped new connections. All connections count until <see cref="DrainTimeout"/>, unread ones until
+    /// <see cref="UnreadTimeout"/>, and proxied requests until the stop grace period ends.
     /// </summary>
     /// <returns>null when it may stop</returns>
     internal static Step? Drain(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
@@ -198,7 +199,7 @@ public static class TaskStepper
             ? TaskState.Starting
             : TaskState.Running;
         var known = task.Status;
-        if (state < known.CurrentState)
+        if (state < known.CurrentState) // a state never goes back
             return new Step.Wait(null);
         var status = StatusOf(task, seen, state, MessageOf(state, awaitsReadiness, portProbe), portProbe, now);
         if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
@@ -286,14 +287,16 @@ public static class TaskStepper
 
     /// <summary>
     /// A running task receives connections, so it should listen first. The wait is limited, and a health check or
-    /// readiness probe replaces it, except with a minimum ready time (a trial) or before a database dump is loaded.
+    /// readiness probe replaces it, except with a trial (Kubernetes' minReadySeconds) or before a database dump is
+    /// loaded (<see cref="Assignment.MustListen"/>).
     /// </summary>
     /// <returns>null when there is nothing to wait for</returns>
     private static Step.Probe? PortProbe(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
         var age = now - StartOf(task, running);
-        if (seen.IsActive || running.Pid == 0 || running.Health == ContainerHealth.Starting)
+        var isListening = seen.IsActive;
+        if (isListening || running.Pid == 0 || running.Health == ContainerHealth.Starting)
             return null;
         if (!task.IsStarting || age < TimeSpan.Zero || (HasReadyProbe(task) && !task.IsReady))
             return null;

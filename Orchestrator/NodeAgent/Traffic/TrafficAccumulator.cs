@@ -2,7 +2,8 @@ namespace Orchestrator.NodeAgent.Traffic;
 
 /// <summary>
 /// Adds up the increases of each proxy process, so that totals do not fall when a proxy is replaced. The requests that
-/// a proxy serves between the last reading and its exit are lost. Not thread-safe.
+/// a proxy serves between the last reading and its exit are lost. A series is a service and its caller, by name.
+/// Attempts are the first tries of requests, per service revision. Not thread-safe.
 /// </summary>
 /// <param name="skipsFirst">
 /// set if proxies predate this object: Prometheus would read their old counts as an increase after a daemon restart

@@ -5,7 +5,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Volumes;
 
-/// <summary>Removes volumes and stores their identities for the managers, and keeps the inventory current.</summary>
+/// <summary>Removes volumes and stores their identities for the managers, and keeps the node's volume list current.
+/// An identity records whether this node's copy of a volume is current, or was superseded by another.</summary>
 internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor monitor)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);

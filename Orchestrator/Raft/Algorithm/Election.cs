@@ -41,7 +41,7 @@ internal sealed class Election(RaftState state)
             state.ForgetLeader();
     }
 
-    /// <summary>A leader that has stepped down rejects the probe, which ends its grace period.</summary>
+    /// <summary>A former leader rejects the probe, which ends the extra time that a busy leader gets.</summary>
     public void OnProbeReply(Message.ReadIndexReply reply)
     {
         if (reply.Index == 0 && reply.From == state.Leader)

@@ -28,8 +28,8 @@ internal sealed class ElectionTimer
     public int SilentTicks { get; private set; }
 
     /// <summary>
-    /// For a busy leader, the timer pauses just before the minimum timeout. The random part then still follows, and
-    /// keeps the followers from campaigning together.
+    /// For a busy leader (silent, but its host is up), the timer pauses for a grace period just before the minimum
+    /// timeout. The random part then still follows, and keeps the followers from campaigning together.
     /// </summary>
     public void Tick(bool isLeaderBusy)
     {

@@ -19,7 +19,7 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
         }
     }
 
-    /// <param name="round">a read round begun after the commit, so a reply proves that the member saw it</param>
+    /// <param name="round">a counter in appends, raised after the commit: its echo proves the member saw that</param>
     public void OnCommitted(ulong round)
     {
         foreach (var removal in _leaving)

@@ -44,7 +44,7 @@ internal sealed record Ready
 /// </summary>
 internal sealed record Flush
 {
-    /// <summary>Term and vote, replaced atomically. Null if unchanged, except for a leader's disk probe.</summary>
+    /// <summary>Term and vote, replaced atomically. Null if unchanged.</summary>
     public HardState? HardState { get; init; }
 
     /// <summary>Contiguous. If the first index already exists in the durable log, truncate from there first.</summary>

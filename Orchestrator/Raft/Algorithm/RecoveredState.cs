@@ -8,9 +8,7 @@ internal sealed record RecoveredState
     /// <summary>The position of the latest snapshot, from which the state is restored; default if none.</summary>
     public LogPosition Snapshot { get; init; }
 
-    /// <summary>
-    /// As of <see cref="Snapshot"/>. No members and an empty log mean that the host is waiting to join.
-    /// </summary>
+    /// <summary>As of <see cref="Snapshot"/>. With no members and an empty log, the host waits to join.</summary>
     public required Membership Membership { get; init; }
 
     /// <summary>Durable and contiguous: all entries after the snapshot, and possibly some that it includes.</summary>

@@ -21,7 +21,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
     public ulong Removable => Indexes() is [.., var older, _] ? older : 0;
 
     /// <summary>The newest snapshot that can be read, and which newer ones cannot.</summary>
-    /// <param name="first">the membership for format 1 snapshots; snapshots of another incarnation are ignored</param>
+    /// <param name="first">assumed for format 1; snapshots of another incarnation (Raft group) are ignored</param>
     internal LoadedSnapshot Load(Membership first)
     {
         var damaged = ImmutableArray.CreateBuilder<ulong>();

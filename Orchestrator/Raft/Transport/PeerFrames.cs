@@ -7,9 +7,7 @@ namespace Orchestrator.Raft.Transport;
 [MessagePackObject]
 public sealed record PeerHello
 {
-    /// <summary>
-    /// POST: <see cref="PeerHello"/>, then any number of <see cref="PeerFrame"/>. The response has no body.
-    /// </summary>
+    /// <summary>POST: a <see cref="PeerHello"/>, then <see cref="PeerFrame"/>s. The response has no body.</summary>
     public const string Path = "/swarmnet/v1/raft";
 
     public const int CurrentProtocol = 1;
@@ -25,9 +23,7 @@ public sealed record PeerHello
 
     [Key(3)] public ulong Incarnation { get; init; }
 
-    /// <summary>
-    /// The sender's <c>ip:port</c> for replies, which a receiver with a lagging log may not know. May be empty.
-    /// </summary>
+    /// <summary>The sender's <c>ip:port</c> for replies, which a lagging receiver may not know. May be empty.</summary>
     [Key(4)] public string Address { get; init; } = "";
 
     /// <summary>The latest command format that the sender reads. Version 0.1 sends none.</summary>

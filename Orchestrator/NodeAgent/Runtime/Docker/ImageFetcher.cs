@@ -5,7 +5,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Ensures that task images are on the node, according to the service's pull policy.</summary>
+/// <summary>
+/// Ensures that task images are on the node, according to the service's pull policy. A pushed image came from a client
+/// and cannot be pulled. A copy is an image that another node (a peer) sends after a failed or stalled pull.
+/// </summary>
 internal sealed class ImageFetcher(EngineClient client, TimeProvider time, ImageStore? store = null)
 {
     /// <summary>Timeout for the registry's first response when the node already has a usable image.</summary>

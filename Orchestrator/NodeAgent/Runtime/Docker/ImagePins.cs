@@ -3,8 +3,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Protects images from <c>docker image prune -a</c>, which spares an image that has a container. No registry has a
-/// pushed image, so its copies cannot be pulled again.
+/// Protects pushed images, which came from a client and are in no registry, from <c>docker image prune -a</c>. The
+/// prune spares an image that has a container, so each image gets a pin: a container that is never started.
 /// </summary>
 internal sealed class ImagePins(EngineClient client)
 {

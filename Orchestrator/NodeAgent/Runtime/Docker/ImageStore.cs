@@ -6,7 +6,10 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <inheritdoc cref="IImageStore"/>
-/// <remarks>A pushed image came from a client, not from a registry. A peer copy replaces a failed pull.</remarks>
+/// <remarks>
+/// A pushed image came from a client, not from a registry. A pin (an unstarted container) or an archive (a file from
+/// <c>docker save</c>) protects it from the engine's prune. A peer copy came from another node, after a failed pull.
+/// </remarks>
 public sealed class ImageStore(EngineClient client, string recordsPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>

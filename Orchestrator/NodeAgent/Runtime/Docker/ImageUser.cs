@@ -24,7 +24,7 @@ internal static class ImageUser
             : user;
     }
 
-    /// <summary>Without an entrypoint the first argument is the program.</summary>
+    /// <summary>The first argument contains a secret, and would be run as the program without an entrypoint.</summary>
     private static bool MayRunSecret(ContainerSpec container) =>
         container.Command.IsEmpty && container.Labels.TryGetValue(HiddenValues.Label, out var label)
         && HiddenValues.Parse(label).Args.Contains(0);

@@ -102,9 +102,7 @@ internal static class ObservationReader
     public static ImmutableArray<PortConfig> Ports(IList<Engine.PortSummary> ports) =>
         Distinct(ports.Select(port => Port(port.PrivatePort, port.Type, port.PublicPort ?? 0, port.IP)));
 
-    /// <summary>
-    /// IPv4 and IPv6 are bound separately. Old engines may assign them different ephemeral ports; IPv4 wins.
-    /// </summary>
+    /// <summary>IPv4 and IPv6 bind separately. If an old engine picks different ephemeral ports, IPv4 wins.</summary>
     private static ImmutableArray<PortConfig> Distinct(IEnumerable<BoundPort?> ports)
     {
         var all = ports.OfType<BoundPort>().ToArray();

@@ -3,7 +3,8 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Mounts a task's secrets and configs (pure). Binds are preferred, because only they can relabel a file for SELinux.
+/// Mounts a task's secrets and configs. Pure. Docker's <c>HostConfig.Binds</c> (<c>-v</c>) is preferred to its
+/// <c>Mounts</c> (<c>--mount</c>), because only a bind can relabel a file for SELinux.
 /// </summary>
 internal static class TaskFileMounts
 {

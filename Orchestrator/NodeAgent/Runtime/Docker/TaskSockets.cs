@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>The daemon's sockets that tasks get when they mount the engine's.</summary>
+/// <summary>The swarmnet API sockets, full or read-only, that replace a task's mount of the Docker socket.</summary>
 /// <param name="Engine">the engine's socket</param>
 public sealed record TaskSockets(string ApiSocket, string Engine)
 {

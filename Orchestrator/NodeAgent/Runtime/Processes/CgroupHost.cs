@@ -13,7 +13,7 @@ internal sealed class CgroupHost
 
     private CgroupHost(ImmutableArray<string> bases) => _bases = bases;
 
-    /// <summary>The cgroups of one task, in the format of a process plan.</summary>
+    /// <summary>The cgroups of one task, each as <c>controller:directory</c>; the controller is empty in v2.</summary>
     internal ImmutableArray<string> GroupsOf(TaskId task) => [.. _bases.Select(root => $"{root}/{task.Value}")];
 
     /// <summary>Names the limits that this host has no controller for.</summary>

@@ -37,11 +37,8 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
         }
     }
 
-    /// <summary>
-    /// Reading twice is cheap because logs are bounded. Buffering the last N lines would let clients control memory
-    /// use.
-    /// </summary>
-    /// <remarks>The filter only counts the matching lines, and selects none.</remarks>
+    /// <summary>Counts the matching lines with a filter that selects none.</summary>
+    /// <remarks>Logs are bounded, so reading twice is cheap. A buffer would let clients control memory use.</remarks>
     private async Task<long> CountAsync(LogOptions options, CancellationToken ct)
     {
         await using var cursor = new LogCursor(directory);

@@ -1,6 +1,9 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Reads task state from the task directories. There is no other state, so a restart loses none.</summary>
+/// <summary>
+/// Reads task state from the task directories: the plan (the resolved spec), and the run and exit records of the
+/// task's supervisor process (the shim). There is no other state, so a restart loses none.
+/// </summary>
 internal sealed class ProcessObserver(ProcessRuntimeOptions options)
 {
     private readonly long _daemonStart = ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0;

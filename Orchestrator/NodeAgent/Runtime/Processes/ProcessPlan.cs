@@ -3,10 +3,10 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <summary>The fully resolved process spec, stored in the file <c>spec</c>. The shim adds nothing to it.</summary>
 internal sealed record ProcessPlan
 {
-    /// <summary>For a member of a pod, see <see cref="PodProcesses.IdOf"/>.</summary>
+    /// <summary>For a pod's containers other than the main one, see <see cref="PodProcesses.IdOf"/>.</summary>
     internal required TaskId TaskId { get; init; }
 
-    /// <summary>The id of the pod's task if this process is a member of a pod; empty for a main process.</summary>
+    /// <summary>The id of the pod's task, for a pause process, init container or sidecar; otherwise empty.</summary>
     internal string Pod { get; init; } = "";
 
     /// <inheritdoc cref="ContainerObservation.Member"/>

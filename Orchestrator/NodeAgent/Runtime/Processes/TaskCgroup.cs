@@ -3,8 +3,8 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// The cgroups of one task. Missing or unwritable groups are skipped; the daemon logged a warning when it accepted
-/// the task.
+/// The cgroups of one task, each as <c>controller:directory</c> (no controller in v2), used by its supervisor (the
+/// shim). Missing or unwritable groups are skipped; the daemon logged a warning when it accepted the task.
 /// </summary>
 internal sealed class TaskCgroup(ImmutableArray<string> groups)
 {

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>The target's end of a transfer. Synchronous.</summary>
+/// <summary>The target's end of a volume move: lists its files, then applies each sync pass. Synchronous.</summary>
 internal sealed class VolumeReceiver(
     TransferHost host, VolumeTransferStreamRequest request, TransferChannel channel, CancellationToken ct)
 {

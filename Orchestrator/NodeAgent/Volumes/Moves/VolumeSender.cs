@@ -3,13 +3,16 @@ using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>The source's end of a transfer. It never writes to the volumes. Synchronous.</summary>
+/// <summary>
+/// The source's end of a volume move. Each pass sends what differs from an index of the receiver's files; the final
+/// one runs after the tasks have stopped. It never writes to the volumes. Synchronous.
+/// </summary>
 internal sealed class VolumeSender(
     TransferHost host, ImmutableArray<VolumeReference> volumes, TransferChannel channel, CancellationToken ct)
 {
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>Upper estimates for the two generations of the index.</summary>
+    /// <summary>Upper estimates for the old and the next index together.</summary>
     private const int IndexBytesPerFile = 300;
 
     private const int DataBytesPerIndexByte = 1000;
