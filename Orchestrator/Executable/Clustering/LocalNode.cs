@@ -54,7 +54,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
     private string? _joinKey;
 
-    /// <summary>The membership that waits for the unlock key.</summary>
+    /// <summary>The membership that waits for the unlock key, while autolock (the seal) encrypts its keys.</summary>
     private volatile StoredNode? _locked;
 
     public LocalNode(HostContext context)
@@ -412,7 +412,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Starts or stops the manager to match the node's desired role, until cancelled.</summary>
     public Task ReconcileRoleAsync(CancellationToken ct) => _roles.RunAsync(TryReconcileRoleAsync, ct);
 
-    /// <summary>Fencing: stops the exclusive tasks when their lease expires, unless this manager is unlocked.</summary>
+    /// <summary>Fencing while locked: stops exclusive tasks (at most one per slot) when their lease expires.</summary>
     public async Task FenceWhileLockedAsync(CancellationToken ct)
     {
         var fence = new LockedFence(_paths.Agent, HostUptime.Read, _context.Time, _logger);
@@ -468,7 +468,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryReconcileRoleAsync(CancellationToken ct)
     {
-        // The probe may take seconds, which commands must not wait for.
+        // A clone is a second host with this manager's identity. Commands must not wait seconds for the probe.
         var clone = _membership is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
         using var scope = await EnterAsync(ct);
         if (_membership is not { } current)

@@ -7,7 +7,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Builds the transaction that raises a cluster's log format, with the data that it requires. Pure.</summary>
+/// <summary>Builds the transaction that raises the Raft log format (the level) and migrates the data. Pure.</summary>
 internal static class FormatMigration
 {
     /// <param name="network">the ID for the ingress network, if the migration creates it</param>

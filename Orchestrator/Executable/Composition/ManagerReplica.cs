@@ -89,7 +89,6 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public IManagerGroup Group { get; }
 
-    /// <summary>Receives the Raft messages of other managers.</summary>
     public PeerReceiver Receiver { get; }
 
     /// <summary>Adds other managers to the Raft group.</summary>

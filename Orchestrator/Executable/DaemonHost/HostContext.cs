@@ -24,6 +24,7 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
 
     public DataPaths Paths => new(Options.DataDirectory);
 
+    /// <summary>Autolock: encrypts this host's files with keys or credentials.</summary>
     public DiskSeal Seal { get; } = SealOf(new DataPaths(Options.DataDirectory));
 
     public DateTimeOffset Now => Time.GetUtcNow();

@@ -6,7 +6,6 @@ namespace Orchestrator.Executable.Metrics;
 /// <summary>The daemon's own resource usage, under the standard Prometheus process metric names.</summary>
 internal static class ProcessGauges
 {
-    /// <returns>to be disposed when the daemon ends</returns>
     public static Meter Create()
     {
         using var self = Process.GetCurrentProcess();

@@ -22,8 +22,10 @@ internal static class SoleManager
             .Select(node => node with { Spec = node.Spec with { Role = NodeRole.Worker }, ManagerAddress = "" })
             .Append(manager);
         var isRestore = state.Node(manager.Id) is null;
+        // A node may have volumes that the backup lacks, so tasks with volumes wait until it has reported them.
         if (isRestore && state.Level >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.MarkUnreported);
+        // A volume that a hold (a lock) marked as incomplete may have the current data now, so the hold is removed.
         var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>A command's only connection: this daemon's socket, with the caller's token on every request.</summary>
+/// <summary>Connects a CLI command that the web UI runs to this daemon's socket, with the caller's token.</summary>
 /// <param name="browser">the caller's address, for the audit log</param>
 internal sealed class CommandConnection(string socketPath, string token, string browser)
 {

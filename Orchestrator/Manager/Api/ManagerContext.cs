@@ -46,7 +46,7 @@ public sealed record ManagerContext(
     /// <summary>The stored name of the request's namespace.</summary>
     internal string Namespace => Namespaces.ToStored(Caller.Namespace);
 
-    /// <summary>False for the daemon's own loops, and for routes that only a cluster-wide role can grant.</summary>
+    /// <summary>Limits the state to one namespace. False for the daemon's loops and cluster-wide routes.</summary>
     internal bool IsScoped { get; private init; }
 
     /// <summary>The store is a scratch copy, and nothing outside of it may change.</summary>

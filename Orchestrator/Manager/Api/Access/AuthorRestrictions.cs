@@ -4,7 +4,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Derives <see cref="ServiceSpec.Restrictions"/> from the host permissions an author lacks. Pure.</summary>
+/// <summary>Derives a service's restrictions: the host permissions that one of its authors lacked. Pure.</summary>
 internal static class AuthorRestrictions
 {
     private static readonly Permission Mounts = new(Verb.Use, HostNeeds.Mount);
@@ -16,6 +16,7 @@ internal static class AuthorRestrictions
 
     /// <summary>
     /// Restrictions outlast a change by an administrator, because the tasks still run what the restricted author chose.
+    /// Only replacing the mounts lifts the volume restriction. A caller who only scales the service adds none.
     /// </summary>
     /// <param name="lacked">the restrictions for the permissions that the caller lacks</param>
     /// <param name="next">the new spec; it has restrictions only if it comes from a stored revision</param>
@@ -32,9 +33,7 @@ internal static class AuthorRestrictions
         return kept | next.Restrictions | (onlyScales ? 0 : lacked);
     }
 
-    /// <summary>
-    /// A change to one container does not approve the volumes of another, which a Docker client does not even show.
-    /// </summary>
+    /// <summary>Changing one container does not approve another's volumes, which Docker clients do not show.</summary>
     private static bool ReplacesMounts(TaskTemplate old, TaskTemplate next) =>
         !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container =>
             container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())

@@ -63,7 +63,7 @@ internal static class AuditNames
 
     private static string Describe(StateSnapshot state, Change change)
     {
-        if (change.Value is Service service) // the most frequent change has no policy
+        if (change.Value is Service service) // the most frequent change has no grants or limits
             return NameIn(state, service)!;
         var old = StoredKinds.Of(change.Table).Find(state, change.Key);
         var (before, after) = (PolicyOf(old), PolicyOf(change.Value ?? old));

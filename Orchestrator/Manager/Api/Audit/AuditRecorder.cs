@@ -12,8 +12,8 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Audit;
 
 /// <summary>
-/// The outermost middleware of a listener. It records changes, sessions, reads of keys and files, and denials, just
-/// before the response starts. A streamed response can still fail, so it is recorded when it ends.
+/// The outermost middleware of a listener. It records changes, upgraded connections (exec), reads of keys and files,
+/// and denials, just before the response starts. A streamed response can still fail, so it is recorded when it ends.
 /// </summary>
 /// <param name="hasSecretPaths">the listener's credential is in the path, and its denial is a 404</param>
 internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)

@@ -13,6 +13,7 @@ using Orchestrator.Manager.Leader.Backups;
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>The backups of volumes. The same routes for the cluster state need a cluster-wide role.</summary>
+/// <remarks>A run is one backup or restore. A template is a volume name that stands for one volume per slot.</remarks>
 internal sealed class BackupEndpoints(ApiContext context)
 {
     public const string Kind = "volume-backup";
@@ -120,6 +121,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
+    /// <param name="acceptsData">the user confirms that the current data supersedes that of earlier snapshots</param>
     private async Task StartAsync(HttpContext http, bool acceptsData)
     {
         var manager = context.RequireManager(http);

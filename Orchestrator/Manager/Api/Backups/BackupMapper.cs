@@ -5,6 +5,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
 
+/// <summary>A run is one backup or restore. A member is one replica of a database, with its own volume.</summary>
 internal static class BackupMapper
 {
     public static BackupStatusDto Write(BackupStatus status) => new()
@@ -73,7 +74,7 @@ internal static class BackupMapper
         Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,
         Snapshot = Wire.OrNull(run.Snapshot),
         Together = run.Group.Length == 0 ? null
-            : [.. RunGroups.MembersOf(state, run).Select(member => member.Volume).Except([run.Volume])],
+            : [.. RunGroups.MembersOf(state, run).Select(sibling => sibling.Volume).Except([run.Volume])],
         BytesDone = run.BytesDone,
         BytesTotal = run.BytesTotal,
         Downtime = run.Downtime.Ticks * TimeSpan.NanosecondsPerTick,
@@ -86,6 +87,7 @@ internal static class BackupMapper
         UpdatedAt = run.Meta.UpdatedAt,
     };
 
+    /// <param name="lineage">identifies the snapshots that were taken after the volume's data was replaced</param>
     public static VolumeSnapshotDto Write(ResticSnapshot snapshot, BackupOwners owners, VolumeLineage lineage) => new()
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,

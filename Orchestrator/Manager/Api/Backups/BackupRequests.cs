@@ -10,6 +10,7 @@ using Orchestrator.Manager.Api.Common;
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>Validates backup requests. Pure. An invalid value throws an <see cref="ApiException"/>.</summary>
+/// <remarks>A member is one replica of a database. If all members have the same data, one dump covers them.</remarks>
 internal static partial class BackupRequests
 {
     public const int MaxNameLength = 255;
@@ -19,7 +20,7 @@ internal static partial class BackupRequests
     private const int MaxCertificatesLength = 32 * 1024;
     private const int MaxKept = 100_000;
 
-    /// <returns>the volume's name, or the normalized slot template</returns>
+    /// <returns>the volume's name, or the normalized slot template: a name with <c>{{.Task.Slot}}</c></returns>
     public static string VolumeName(string ns, string name)
     {
         name = SlotTemplates.Normalize(name);

@@ -12,7 +12,7 @@ using Orchestrator.Manager.Api.Recovery;
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>Builds the store changes for backup requests. Each attempt to propose them uses a new instance.</summary>
-/// <param name="name">a volume name or a slot template; empty for the cluster state</param>
+/// <param name="name">a volume name, or a template for one volume per slot; empty for the cluster state</param>
 internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, string name)
 {
     /// <summary>In each namespace.</summary>
@@ -25,9 +25,10 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     private BackupPolicy? Stored =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
 
+    /// <summary>The name that the volume is backed up under: its own, or the template of its replicas.</summary>
     private string SavedAs => field ??= _catalog.BackupNameOf(_ns, name);
 
-    /// <summary>The runs of the volume, or of all volumes that the template matches. Oldest first.</summary>
+    /// <summary>The runs (backups and restores) of the volume, or of a template's volumes. Oldest first.</summary>
     public IEnumerable<BackupRun> Runs => _catalog.Runs.SelectMany(runs => runs)
         .Where(run => run.Volume == SavedAs || SlotTemplates.Matches(name, run.Volume))
         .OrderBy(run => run.Meta.CreatedAt);
@@ -97,6 +98,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return _catalog.Remove(policy);
     }
 
+    /// <param name="acceptsData">the user confirms that the current data supersedes that of earlier snapshots</param>
     /// <returns>a new run for each volume, or a manual one that has not begun to save its snapshot</returns>
     public BackupRun[] Start(bool acceptsData)
     {
@@ -138,16 +140,17 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         };
     }
 
-    /// <returns>the access that the authors of both commands have</returns>
+    /// <summary>A command runs only in tasks whose host access and service account its author may use.</summary>
+    /// <returns>the access that the authors of both commands, dump and restore, have</returns>
     private ImmutableArray<string> AdmitCommands(BackupPolicyDto dto, BackupSettings settings)
     {
         // An unchanged command is authorized too, because the caller decides where its output goes.
         var access = CommandAuthorization.Authorize(manager, state, name);
         if (dto.Command is not null && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty))
-            return access;
+            return access; // the caller has written every command
         var kept = Stored!.Settings.CommandAccess;
         if (dto is { Command: null, RestoreCommand: null or [] } || access.Contains(BackupSettings.AnyAccess))
-            return kept;
+            return kept; // the caller has written none, or has no limits
         return kept.Contains(BackupSettings.AnyAccess) ? access : [.. kept.Intersect(access)];
     }
 

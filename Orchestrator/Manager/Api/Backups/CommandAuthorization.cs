@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>Authorizes the caller to run a dump or restore command in the tasks of matching volumes.</summary>
 internal static class CommandAuthorization
 {
-    /// <returns>the value for <see cref="BackupSettings.CommandAccess"/></returns>
+    /// <returns>the host permissions and service accounts that a task may have for the command to run in it</returns>
     public static ImmutableArray<string> Authorize(ManagerContext manager, StateSnapshot state, string pattern)
     {
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");

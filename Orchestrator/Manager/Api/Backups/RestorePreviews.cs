@@ -7,8 +7,8 @@ namespace Orchestrator.Manager.Api.Backups;
 internal sealed record RestorePreview(BackupRun Run, DateTimeOffset SnapshotTime);
 
 /// <summary>
-/// A dry run of restores, which stores nothing. The target node reads the repository, because the stored runs would
-/// not show that it is lost, or that it has newer snapshots than a restored cluster state knows.
+/// Previews restores, and stores nothing. The target node reads the repository, because the stored runs (backups and
+/// restores) would not show that it is lost, or that it has newer snapshots than a restored cluster state knows.
 /// </summary>
 internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot state)
 {

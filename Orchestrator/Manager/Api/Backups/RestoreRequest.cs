@@ -28,6 +28,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         var command = BackupRequests.Command(dto.Command);
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
+        // If no service uses the target volume, a temporary (scratch) service loads a dump. It copies this task.
         var (now, model) = (manager.Time.GetUtcNow(), planner.ScratchModel(source));
         var run = new BackupRun
         {
@@ -45,6 +46,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             },
         };
         BackupRequests.VolumeName(_ns, name);
+        // Without a command in the request, the policy's restore command may apply. With neither, files are restored.
         if (command.IsEmpty)
         {
             run = planner.WithPolicyCommand(planner.WithSiblingLimits(run, IsForbidden), model);

@@ -50,6 +50,7 @@ internal sealed class ClusterTrust
     {
         if (Next.Length > 0)
             return node.Tls?.Issuer == _newest ? OfCluster : _notRenewed;
+        // A node that still trusts an old CA must differ from the cluster, so that the client keeps waiting.
         return !node.IsDown && node.Tls is { } tls && tls.Roots.Any(root => root != _newest)
             ? OfCluster with { TrustRoot = null }
             : OfCluster;

@@ -41,6 +41,7 @@ internal static class Proposals
     {
         var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
         IReadOnlyList<BrokenReference> cutoffs = [];
+        // Each round either commits, or yields the specs that admission plugins must review first.
         for (var round = 0; round < Attempts; round++)
         {
             var pending = await RetryUnderLockAsync(manager, DecideAndCompare, reviews, attempts, ct);

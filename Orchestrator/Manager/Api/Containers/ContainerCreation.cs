@@ -125,6 +125,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         await work;
     }
 
+    /// <summary>Creates the volumes that <c>docker volume create</c> has defined without a node (unplaced).</summary>
     private async Task CreateVolumesAsync(NodeEngine engine, CancellationToken ct)
     {
         var state = _manager.Store.Current;

@@ -69,7 +69,7 @@ internal static class ContainerList
     private static async Task<JsonNode[]> ReadAsync(HttpContext http, EngineView view, NodeEngine engine, string target)
     {
         var list = await engine.GetAsync(target, http.RequestAborted, http.Version());
-        // A pod is shown by its main container.
+        // A pod is shown by its main container. An inert container is an internal one that is never started.
         JsonNode[] containers =
         [
             .. list.Items().Where(container => (http.Flag("all") || !IsPodMember(container))

@@ -60,6 +60,7 @@ internal static class ContainerLocator
         if (view.Of(view.Clients.CachedNode(text) ?? NodeOf(view.Manager!.Store.Current, text)) is { } known)
             return new(view, known, text);
         var results = await view.SearchAsync(engine => InspectAsync(view, engine, text, ct), ct);
+        // If the state has this name on an unreachable node, do not fall back to a container on another node.
         if (view.Manager!.Store.Current.Named(StoredKinds.Standalones, text) is { ContainerId.Length: > 0 } record
             && record.Name == text && view.Of(record.NodeId) is { } recorded
             && results.Missing.Any(result => result.Engine == recorded))

@@ -163,12 +163,14 @@ internal sealed class ContainerPlanner(
         StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
     {
         var nodes = NodesWithVolume(state, name);
+        // A copy is the volume on one node. Copies that a restore, move or reset has replaced do not count.
         var current = CurrentCopies.Of(state, name);
         if (current.Length > 0)
         {
             nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Refusal.Length > 0);
             nodes.UnionWith(current.Select(copy => copy.NodeId));
         }
+        // First the data of the container being replaced, then the name's only (bound) copy, then any node with one.
         if (predecessor is not null && nodes.Contains(predecessor.NodeId)
             && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
             nodes = [predecessor.NodeId];

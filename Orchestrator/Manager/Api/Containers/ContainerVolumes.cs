@@ -4,6 +4,7 @@ using Orchestrator.Manager.Api.Engines;
 namespace Orchestrator.Manager.Api.Containers;
 
 /// <summary>Keeps standalone containers on the current copies of their volumes.</summary>
+/// <remarks>A copy is a volume on one node. A copy that replaces another may have a new name on the engine.</remarks>
 internal static class ContainerVolumes
 {
     /// <summary>The volume names that were replaced with the names of their copies, separated by commas.</summary>

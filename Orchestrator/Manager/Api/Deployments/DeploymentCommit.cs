@@ -55,6 +55,7 @@ internal sealed class DeploymentCommit
         {
             var before = Scratch.Start.In(ns);
             RequireNoOneShot(before);
+            // A route moves to another service only once that is ready. Updates wait for running one-shot tasks.
             Scratch.Apply(RouteTakeovers.Begin(before, Scratch.State.In(ns), _stack, [.. services[ns]]));
             Scratch.Apply(OneShots.Protect(before, Scratch.State.In(ns), _stack));
             AddWarnings(before, Scratch.State.In(ns));
@@ -66,7 +67,8 @@ internal sealed class DeploymentCommit
             || await _manager.TryProposeAsync(transaction, ct);
     }
 
-    /// <summary>A caller who cannot change services must not supersede the deployments of others.</summary>
+    /// <summary>Whether a stack revision is recorded. The stack of <c>swarmnet apply</c> has none.</summary>
+    /// <remarks>A caller who cannot change services must not supersede the deployments of others.</remarks>
     private bool HasHistory(string ns) => _stack != StackLabels.Applied
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
@@ -98,7 +100,7 @@ internal sealed class DeploymentCommit
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }
 
-    /// <summary>A stored update can wait for a running one-shot task, but an immediate removal cannot.</summary>
+    /// <summary>An update can wait for a one-shot task, such as a migration, but an immediate removal cannot.</summary>
     private void RequireNoOneShot(StateSnapshot before)
     {
         if (_stack == StackLabels.Applied

@@ -17,8 +17,8 @@ using Orchestrator.Manager.Api.Services;
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>
-/// Passes one request of a deployment to the handler of its route. It adds the ids and versions that a client would
-/// learn from earlier responses.
+/// Passes one request of a deployment to the handler of its route, on a scratch copy of the state. It adds the ids and
+/// versions that a client would learn from earlier responses.
 /// </summary>
 internal sealed class DryRunRequest(
     HttpContext outer, DeploymentRoutes routes, DeploymentRequestDto request, bool withPlacement)

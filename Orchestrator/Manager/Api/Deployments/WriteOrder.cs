@@ -42,8 +42,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         return refused.Count == 0 ? _order : null;
     }
 
-    /// <summary>Undoes the writes that follow all changes in the order that was found.</summary>
-    /// <returns>their indexes</returns>
+    /// <summary>Undoes the writes that follow all changes in the order found, and returns their indexes.</summary>
     public List<int> UndoPruning() => _undoPruning();
 
     /// <returns>whether a pruned service had routes that a refusal names</returns>

@@ -34,9 +34,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
 
     /// <summary>
     /// Spares the engine's copies of the cluster's networks, those of Swarm mode, and those of stopped containers,
-    /// which could not start again.
+    /// which could not start again. Returns the deleted names.
     /// </summary>
-    /// <returns>the deleted names</returns>
     public async Task<List<string>> NetworksAsync(PruneFilter filter)
     {
         var deleted = new List<string>();
@@ -116,7 +115,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         };
     }
 
-    /// <summary>A task needs containers that do not run: prepared, suspended and completed init containers.</summary>
+    /// <summary>A task needs containers that do not run: unstarted, suspended and completed init containers.</summary>
     /// <inheritdoc cref="VolumesAsync"/>
     public async Task<JsonNode?> ContainersAsync()
     {

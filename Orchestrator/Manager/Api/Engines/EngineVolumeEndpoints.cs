@@ -14,7 +14,7 @@ namespace Orchestrator.Manager.Api.Engines;
 
 /// <summary>
 /// Docker's routes for volumes. On a cluster, <c>NODE/NAME</c> names the volume of one node. An unplaced volume has
-/// been created in the cluster's state, but on no node yet.
+/// been created in the cluster's state, but on no node yet. A name's current copy is the engine volume that tasks use.
 /// </summary>
 internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 {

@@ -24,9 +24,7 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         await JsonTree.RespondAsync(http, reports is [var only] ? only : Sum(reports));
     }
 
-    /// <summary>
-    /// The Docker CLI prints only the list of deleted objects. An error would end <c>system prune</c> after one step.
-    /// </summary>
+    /// <summary>The Docker CLI prints only deleted objects, and an error would abort <c>system prune</c>.</summary>
     private JsonObject ReportOfSkipped(NodeEngine engine)
     {
         var line = $"nothing on {engine.Name} (WARNING: the node is unreachable; prune again when it is back)";

@@ -8,6 +8,7 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
 {
     private const int ShortIdDigits = 12;
 
+    /// <summary>An image is kept for rollbacks only if it was pushed to the nodes: no registry has it.</summary>
     private readonly ILookup<string, UsedImage> _byName = used
         .Where(use => !use.IsForRollback || PushedReference.IsPushed(use.Image))
         .ToLookup(use => PushedReference.InEngine(use.Image));
@@ -38,6 +39,7 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
             .Prepend(names[^1]).SelectMany(UsesOf).FirstOrDefault();
     }
 
+    /// <summary>An image that a node has copied from a peer has a private tag, which is matched separately.</summary>
     private IEnumerable<UsedImage> UsesOf(string name) => _byName.Contains(name) || PrivateImages.OwnerOf(name) is null
         ? _byName[name]
         : _byName.Where(uses => PeerImage.IsCopy(name, uses.Key)).SelectMany(uses => uses);

@@ -165,5 +165,6 @@ internal static class DomainDiagnosis
             .Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
 
     private sealed record ServiceRoute(
-        Service Service, HttpRoute Route, RouteProblem? Backend, RouteProblem? Certificate, bool UsesHttp01);
+        Service Service, HttpRoute Route, RouteProblem? Backend, RouteProblem? Certificate,
+        bool UsesHttp01);
 }

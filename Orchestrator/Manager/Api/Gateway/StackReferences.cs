@@ -13,7 +13,7 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
 {
     public HashSet<string> Warnings { get; } = [];
 
-    /// <summary>Releases before 0.4 send no user agent.</summary>
+    /// <summary>swarmnet's CLI adds the stack's prefix itself. Its releases before 0.4 send no user agent.</summary>
     private bool SendsFullNames => manager.UserAgent is UserAgents.Swarmnet or "";
 
     public ServiceSpec Resolve(ServiceSpec spec)

@@ -15,7 +15,7 @@ using Orchestrator.Manager.Leader.Images;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Pushes images to the nodes and removes them. The manager relays image data and stores none.</summary>
+/// <summary>Pushes images to the nodes, bypassing registries, and removes them. The manager only relays data.</summary>
 internal sealed class ClusterImageEndpoints(ApiContext context)
 {
     private const string Root = "/swarmnet/v1/images";
@@ -156,6 +156,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = new ImageStreamRequest { Operation = ImageOperation.Prune, MinAge = MinAge(http) };
+        // Lets deployments in progress store the services that need their newly pushed images.
         var delay = PruneDelay.Of(manager.State);
         if (delay > request.MinAge)
         {

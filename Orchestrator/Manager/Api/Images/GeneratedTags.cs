@@ -8,14 +8,13 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Api.Images;
 
 /// <summary>
-/// Resolves the tags <c>STACK_SERVICE:latest</c> within a namespace. Version 0.3 pushed a stack's builds under these
-/// tags for the whole cluster. Later versions push them as <see cref="PrivateImages"/>, but scripts still use the
-/// unprefixed tags. Pure.
+/// Resolves the generated tags of a stack's builds, <c>STACK_SERVICE:latest</c>, within a namespace. Builds are pushed
+/// to the nodes, not to a registry. Version 0.3 shared these tags across the cluster. Later versions prefix them with
+/// the namespace (<see cref="PrivateImages"/>), but scripts still use the unprefixed tags. Pure.
 /// </summary>
 internal static class GeneratedTags
 {
-    /// <summary>Resolves any pushed tag for the state's namespace.</summary>
-    /// <returns>null if the name was not pushed</returns>
+    /// <summary>Resolves any pushed tag for the state's namespace; null if the name was not pushed.</summary>
     public static RegistryImage? Find(StateSnapshot state, ImageName name)
     {
         if (PrivateBuildFor(state, name) is { } build)
@@ -109,7 +108,7 @@ internal static class GeneratedTags
         HostNeeds.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
         || !Dependencies.Of(spec).IsEmpty;
 
-    /// <summary>Any deployer of the namespace can push a build under any name.</summary>
+    /// <summary>A trusted author may use host mounts. Any deployer can push a build under any name.</summary>
     private static bool IsFromTrustedAuthor(StateSnapshot state, ImageName build) => state.Revisions.Values.Any(
         revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes)
             && revision.Spec.Template.AllImages().Contains(build.Text));

@@ -51,9 +51,7 @@ internal sealed class LogResponse(
         return await next;
     }
 
-    /// <summary>
-    /// An error frame makes the client exit, so errors are deferred to the end. When following, they go to stderr.
-    /// </summary>
+    /// <summary>An error frame makes the client exit, so errors come last. When following, they go to stderr.</summary>
     private void Write(PooledBuffer buffer, LogLine line)
     {
         if (format.NamesContainers && line.Container.Length == 0)

@@ -6,9 +6,7 @@ using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>
-/// Gauges of the cluster state, read from this manager's current snapshot. A worker reports none.
-/// </summary>
+/// <summary>Gauges of the cluster state, read from this manager's current snapshot. A worker reports none.</summary>
 internal static class StateGauges
 {
     private static readonly Measurement<long>[] None = [];

@@ -213,7 +213,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         return found.IsEmpty ? null : local;
     }
 
-    /// <summary>This host's engine, if the request addresses it rather than the cluster as a whole.</summary>
+    /// <summary>This host's engine, if the request addresses only it: on a non-manager, or a task's socket.</summary>
     private NodeEngine? HostEngine(HttpContext http) =>
         MayUseEngine(http) && context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
 

@@ -48,8 +48,7 @@ internal static class NetworkWrites
         await manager.CommitAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
     }
 
-    /// <summary>Removes unused networks, except the ingress network and shared ones.</summary>
-    /// <returns>the names of the removed networks</returns>
+    /// <summary>Removes unused networks, except the ingress network and shared ones, and returns their names.</summary>
     public static async Task<ImmutableArray<string>> PruneAsync(
         ManagerContext manager, Func<SwarmNetwork, bool> filter, CancellationToken ct)
     {
@@ -95,7 +94,7 @@ internal static class NetworkWrites
     private static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is not { } node || state.Node(node) is not { IsDown: false };
 
-    /// <summary>An abandoned task does not block removal: it is unreachable, and may never report its exit.</summary>
+    /// <summary>A task that is terminating on a lost node may never report its exit, so it blocks no removal.</summary>
     public static bool IsAbandoned(StateSnapshot state, ServiceTask task) =>
         IsLeaving(state.Unscoped, task) && IsLost(state, task);
 

@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
 /// Lists the data that stays on a removed node. The removal deletes no data. The records of volumes and paths that
-/// tasks need remain, so those tasks wait until the host joins again. Pure.
+/// tasks need remain, so those tasks wait until the host joins again. A copy is a volume on one node. Pure.
 /// </summary>
 internal static class NodeRemoval
 {

@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
 /// Previews the restore of a dead node's <see cref="LostVolumes"/> on each candidate node, for one request. A group of
-/// volumes that share a task is restored to one node, or skipped as a whole.
+/// volumes that share a task is restored to one node, or skipped as a whole. A row is one volume of the plan.
 /// </summary>
 internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot state, DeadNode dead)
 {
@@ -70,6 +70,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         var rows = group.ConvertAll(copy => RowOf(copy, group));
         List<string> warnings = [];
+        // The filter is lazy: a restore includes the volumes that were saved together with it, which are then skipped.
         foreach (var row in rows.Where(row => !row.Included))
             try
             {

@@ -22,8 +22,7 @@ internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = fals
     public static IReadOnlyList<string>? Join(IEnumerable<string>? others, IEnumerable<string> warnings) =>
         (others ?? []).Concat(warnings).ToArray() is [_, ..] all ? all : null;
 
-    /// <summary>Reviews the changes of a dry run.</summary>
-    /// <returns>the warnings</returns>
+    /// <summary>Reviews the changes of a dry run, and returns the warnings.</summary>
     /// <inheritdoc cref="RunAsync"/>
     public static async Task<IReadOnlyList<string>> PreviewAsync(
         ManagerContext manager, IEnumerable<Change> changes, CancellationToken ct)
