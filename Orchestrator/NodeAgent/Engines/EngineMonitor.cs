@@ -157,7 +157,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         EngineLabels = reported.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
+        Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams // namespaces
             | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers | AgentAbilities.Plugins
             | AgentAbilities.CaRotation | AgentAbilities.UsageReports | AgentAbilities.SecretDrivers
             | AgentAbilities.DataSafety | AgentAbilities.SafeRestores | AgentAbilities.OneOffs

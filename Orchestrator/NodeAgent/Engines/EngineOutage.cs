@@ -29,6 +29,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             return status.IsServing ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
+        // A replacement could run beside it, which an exclusive task or a single-writer volume forbids.
         if (mayStillStart && IsExclusive(task.Assignment))
             return null;
         return FinalStatusOf(task, hasRun, now);

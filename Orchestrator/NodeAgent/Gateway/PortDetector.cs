@@ -116,8 +116,8 @@ internal static class PortDetector
 
     private static bool AwaitsPort(PortDetection mode, ImmutableArray<int> listening, TimeSpan age) => mode switch
     {
-        PortDetection.Observed => false,
-        PortDetection.Required => listening.Length != 1,
+        PortDetection.Observed => false, // the service declares its ports, so detection only diagnoses a wrong one
+        PortDetection.Required => listening.Length != 1, // the task is a replacement in an update
         _ => listening.IsEmpty && age >= TimeSpan.Zero && age < StartLimit,
     };
 

@@ -3,7 +3,10 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Derives the configuration of a node's proxy from the node's desired network state. Pure.</summary>
+/// <summary>
+/// Derives the configuration of a node's proxy from its desired network state. The mesh is the service mesh. An alias
+/// is a port of a service name (like a Kubernetes Service) that leads to a mesh port of a service. Pure.
+/// </summary>
 internal static class ProxyConfigs
 {
     /// <param name="before">its services keep their virtual IPs, because open connections stay at the proxy</param>
@@ -46,7 +49,7 @@ internal static class ProxyConfigs
         };
 
     /// <summary>Whether a starting task's first call would pass through the mesh, with a known caller.</summary>
-    /// <param name="mesh">the redirection that the router's rules currently implement</param>
+    /// <param name="mesh">the redirection that the node's nftables rules currently implement</param>
     internal static bool IsMeshReady(NetworkIntent desired, MeshRedirect mesh, TaskId id)
     {
         if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
@@ -62,7 +65,7 @@ internal static class ProxyConfigs
                 || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address))));
     }
 
-    /// <summary>See <see cref="UplinkRange.TrustedSource"/>.</summary>
+    /// <summary>Adds <see cref="UplinkRange.TrustedSource"/>, the source of the host's trusted connections.</summary>
     private static ProxySettings WithTrustedSources(ProxySettings settings) => settings with
     {
         TrustedProxies = Extend(settings.TrustedProxies), ProxyProtocolPeers = Extend(settings.ProxyProtocolPeers),
@@ -82,9 +85,9 @@ internal static class ProxyConfigs
             .. from service in view.Services.Values
                let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
                where isInMesh || service.Http is not null
-               let row = RowOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
-               where !row.Http.Routes.IsEmpty || !row.VirtualAddresses.IsEmpty || row.Http.IsAuthServer
-               select row,
+               let entry = RowOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
+               where !entry.Http.Routes.IsEmpty || !entry.VirtualAddresses.IsEmpty || entry.Http.IsAuthServer
+               select entry,
         ];
     }
 

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>How to start the proxy. The daemon stores it, so that the network helper can do the same.</summary>
-/// <param name="Router">path of the network namespace</param>
+/// <param name="Router">path of the node's network namespace for overlay traffic, in which the proxy runs</param>
 internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<string> Arguments)
 {
     /// <summary>Debian and systemd assign this id to no user, and it is below the ranges for user namespaces.</summary>

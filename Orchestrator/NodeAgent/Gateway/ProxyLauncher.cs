@@ -24,7 +24,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
 
     private TimeSpan Now => time.GetElapsedTime(0);
 
-    /// <summary>Starts a proxy unless one of this binary runs in this router, or its restart is delayed.</summary>
+    /// <summary>Starts a proxy unless one with the same binary and namespace runs, or its restart is delayed.</summary>
     /// <exception cref="NetworkException">the helper does not release the lock</exception>
     internal async Task<ProxyRecord> EnsureAsync(ProxyLaunch launch, CancellationToken ct)
     {

@@ -43,7 +43,7 @@ internal sealed partial class ProxyReconciler(
     private volatile string _error = "";
     private volatile bool _isShuttingDown;
 
-    /// <summary>Stays the same object until the router's rules must change or a waiting task may start.</summary>
+    /// <summary>The service mesh. The same object until nftables must change or a waiting task may start.</summary>
     internal MeshRedirect Mesh => _mesh;
 
     /// <inheritdoc cref="NodeNetworking.ProxyError"/>

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <summary>A port of a virtual address whose connections go through the proxy.</summary>
 internal readonly record struct MeshTarget(string Address, int Port);
 
-/// <summary>The mesh connections that the router may send to the proxy.</summary>
+/// <summary>The service mesh connections that nftables may redirect to the proxy.</summary>
 /// <param name="Targets">the targets that are already in the proxy's configuration</param>
 /// <param name="HasSocketMatch">the kernel can skip the proxy while it does not listen</param>
 internal sealed record MeshRedirect(ImmutableHashSet<MeshTarget> Targets, bool HasSocketMatch)

@@ -3,8 +3,9 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>
-/// Reports a new task as on trial until it has been ready for the period <see cref="Assignment.Trial"/>. Without a
-/// standby or a check, it stays in the starting state for that long, and gets no traffic. Pure.
+/// A trial is like Kubernetes' minReadySeconds: a new task must stay ready for <see cref="Assignment.Trial"/>. It
+/// serves meanwhile only if it has a check and a standby (an old task that stays as a fallback). Otherwise its node
+/// reports it as starting for that long, and it gets no traffic. Pure.
 /// </summary>
 internal static class TaskTrial
 {

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Images;
 
-/// <summary>Protects the pushed images that the cluster needs from a prune, and detects removed ones.</summary>
+/// <summary>Protects needed images of <c>swarmnet image push</c> from a prune, and detects removed ones.</summary>
 /// <param name="readUse">queries the leader; returns null if no leader responds</param>
 internal sealed partial class ImageGuard(
     AgentContext agent, NodeStorage storage, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)

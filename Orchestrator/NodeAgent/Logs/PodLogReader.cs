@@ -40,6 +40,7 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         return found;
     }
 
+    /// <summary>Follows the main container through suspensions, as for a backup, and restarts in place.</summary>
     public async Task ReadMainAsync(
         ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
@@ -62,7 +63,7 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
         {
             await output.WriteAsync(
-                container.Member.Length == 0
+                container.Member.Length == 0 // its name in the pod, which is empty for the main container
                     ? line
                     : line with { TaskId = container.TaskId, Container = container.Member },
                 ct);

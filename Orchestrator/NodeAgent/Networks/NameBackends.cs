@@ -10,7 +10,7 @@ internal sealed class NameBackends(NetworkView view)
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <summary>The services that are listed without a slot. The mesh serves only these, not single slots.</summary>
+    /// <summary>The services that are listed without a slot. The service mesh does not serve single slots.</summary>
     public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
         name.Spec.Services.Where(entry => !SlotTargets.HasSlot(entry)).SelectMany(entry => Find(name, entry));
 

@@ -36,14 +36,14 @@ internal sealed record NetworkIntent(
 
 /// <summary>
 /// Reconciles the kernel's network configuration with the desired state. The "router" is the network namespace for
-/// overlay traffic. Calls must be serialized, except for <see cref="MaintainAsync"/>, which may be slow.
+/// overlay traffic, its "link" the VXLAN device to other nodes, and the "helper" the process that serves DNS and the
+/// network driver. Calls must be serialized, except for <see cref="MaintainAsync"/>, which may be slow.
 /// </summary>
 internal sealed partial class NetworkReconciler : IDisposable
 {
     /// <summary>The kernel removes IPv6 from a device with a smaller MTU.</summary>
     private const int MinIpv6Mtu = 1280;
 
-    /// <summary>The error for a port that is published on one host address.</summary>
     private static readonly string LimitReached =
         $"(limit reached: ports can be published on at most {OverlayAddresses.EntryLimit} addresses of a host)";
 
@@ -122,7 +122,7 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     internal ProxyReconciler Proxy { get; }
 
-    /// <summary>The mesh redirection that the router's rules currently implement.</summary>
+    /// <summary>The service mesh's redirection that the router's rules currently implement.</summary>
     internal MeshRedirect Mesh { get; private set; } = MeshRedirect.None;
 
     /// <summary>Path of the router's namespace.</summary>
@@ -163,12 +163,13 @@ internal sealed partial class NetworkReconciler : IDisposable
             var repair = fullCheck && IsRepairDue();
             if (_state is null || repair || !SamePeers(_applied?.View, intent.View))
                 await EnsureRouterAsync(intent.View, ct);
+            // Allow-lists come first, so that every caller that has a route is already listed.
             await Policies.FilterAsync(intent, isUnknown: _state is null, ct);
             _local = _local.Next(intent.Published);
             await RouteAsync(intent, fullCheck, routed, ct);
             await PublishAsync(intent, fullCheck, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
-            await _uplink.ReleaseAsync(ct);
+            await _uplink.ReleaseAsync(ct); // only now do the host's rules name the router's new addresses
             if (repair)
                 _repairs.Complete(DrainNotifications());
             await Policies.ShapeAsync(intent.View, Mtu, ct);
@@ -195,7 +196,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <exception cref="NetworkException">maintenance failed</exception>
     internal async Task<NetworkView?> MaintainAsync(bool fullCheck, CancellationToken ct)
     {
-        var router = _generation;
+        var generation = _generation;
         if (_applied is not { View: var view } intent)
             return null;
         await _extraRoutes.AddAsync(view.Networks.Values, ct);
@@ -213,7 +214,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             await _programs.RunAsync(_router.Netns, Nft, resolvers, ct);
             _repairedSets = inputs;
         }
-        _maintainedGeneration = router;
+        _maintainedGeneration = generation;
         return view;
     }
 
@@ -221,7 +222,6 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal async Task<bool> HasRulesAsync(CancellationToken ct) => _applied is null
         || (await ListRulesAsync(ct) == _hostListing && await _firewall.IsOpenAsync(InnerPort(_applied.View), ct));
 
-    /// <summary>Removes all network configuration from the host.</summary>
     internal async Task RemoveAsync(CancellationToken ct)
     {
         if (!await _router.IsFreeAsync(ct))
@@ -350,7 +350,6 @@ internal sealed partial class NetworkReconciler : IDisposable
             _migratedView = intent.View;
     }
 
-    /// <summary>Deletes the chains of removed networks, once no interface uses them.</summary>
     private async Task DeleteFormerChainsAsync(CancellationToken ct)
     {
         foreach (var chain in _formerChains.ToArray())
@@ -358,7 +357,7 @@ internal sealed partial class NetworkReconciler : IDisposable
                 _formerChains.Remove(chain);
     }
 
-    /// <summary>A steady UDP sender would otherwise keep reaching a name's former service or port.</summary>
+    /// <summary>A steady UDP sender would keep reaching a service name's (Kubernetes Service's) old target.</summary>
     private async Task ResetChangedNamesAsync(NetworkView view, CancellationToken ct)
     {
         if (ReferenceEquals(_migratedView?.Names, view.Names) && ReferenceEquals(_migratedView.Services, view.Services))
@@ -408,8 +407,8 @@ internal sealed partial class NetworkReconciler : IDisposable
         var former = AddressesOf((_migratedView ?? view).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected);
         former.UnionWith(_flows.ScheduledServers);
-        var unused = redirected.ToHashSet();
-        redirected.ExceptWith(known);
+        var unused = redirected.ToHashSet(); // the routes to delete, unless a connection turns out to use them
+        redirected.ExceptWith(known); // a new task may have the address by now
 
         // A previous daemon may have known other tasks in these subnets.
         var subnets = intent.Networks

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>The node's view of the networks, built by applying each <see cref="NetworkSet"/> in order.</summary>
+/// <summary>The node's view of the networks, built from each <see cref="NetworkSet"/> (full state or delta).</summary>
 internal sealed record NetworkView
 {
     internal static readonly NetworkView Empty = new();
@@ -25,7 +25,7 @@ internal sealed record NetworkView
 
     internal ImmutableSortedDictionary<string, RoutedTask> Tasks { get; init; } = Ordinal<RoutedTask>();
 
-    /// <summary>Service names, by id.</summary>
+    /// <summary>Service names, which are like Kubernetes Services, by id.</summary>
     internal ImmutableSortedDictionary<string, RoutedName> Names { get; init; } = Ordinal<RoutedName>();
 
     internal ProxySettings? Proxy { get; init; }

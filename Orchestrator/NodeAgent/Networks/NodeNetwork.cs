@@ -11,8 +11,8 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
-/// This host's data plane: programs the kernel from the managers' updates and the agent's tasks. The configuration
-/// keeps working while the daemon is down.
+/// This host's data plane: programs the kernel from the agent's tasks and the managers' "sets", which are numbered
+/// updates: complete states or deltas. The configuration keeps working while the daemon is down.
 /// </summary>
 /// <remarks>
 /// It runs four loops. The apply loop programs routes; connections depend on it, so it never waits for the disk or a
@@ -24,7 +24,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Batches changes, except those that a task is waiting for.</summary>
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>DNS fails without the helper, and checking it only takes three file lookups.</summary>
+    /// <summary>DNS fails without the helper process, and checking it only takes three file lookups.</summary>
     private static readonly TimeSpan HelperPoll = TimeSpan.FromSeconds(2);
 
     /// <summary>Without a session for this long, the managers count as lost. It outlasts an election.</summary>
@@ -586,11 +586,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     /// <exception cref="NetworkException">the disk is full or not writable</exception>
-    private static void OnDisk(Action work)
+    private static void OnDisk(Action action)
     {
         try
         {
-            work();
+            action();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Probes;
 
 /// <summary>A change in a task's probe status.</summary>
-/// <param name="Kind">readiness, liveness or role</param>
+/// <param name="Kind">readiness, liveness, or the role probe, which succeeds only on the primary replica</param>
 /// <param name="Reason">why the probe fails; empty if it succeeds</param>
 internal sealed record ProbeChange(ProbeOptions Kind, string Reason);
 

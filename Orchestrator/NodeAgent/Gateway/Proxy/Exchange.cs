@@ -48,13 +48,13 @@ internal sealed class Exchange
     /// <summary>Null if the request matches no service.</summary>
     public Upstream? Upstream { get; set; }
 
-    /// <summary>Null in the mesh.</summary>
+    /// <summary>Null in the service mesh, which carries the calls between services.</summary>
     public GatewayRoute? Route { get; set; }
 
-    /// <summary>Null in the gateway, and for a container that is not a task.</summary>
+    /// <summary>Null in the gateway, which serves domains, and for a container that is not a task.</summary>
     public ProxyCaller? Caller { get; set; }
 
-    /// <summary>Null unless the caller dialled a service name.</summary>
+    /// <summary>Null unless the caller dialled a service name, which is like a Kubernetes Service.</summary>
     public MeshAlias? Alias { get; set; }
 
     /// <summary>The name that basic authentication has verified.</summary>

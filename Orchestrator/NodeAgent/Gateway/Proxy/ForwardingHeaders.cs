@@ -19,7 +19,7 @@ internal static class ForwardingHeaders
     /// <summary>Removes the headers that the sender may not set. Called before the first attempt.</summary>
     public static void RemoveForged(Exchange exchange)
     {
-        // A caller in the mesh may be a reverse proxy itself.
+        // A request without a route is from the service mesh, where the caller may be a reverse proxy itself.
         var isTrusted = exchange.IsFromTrustedProxy || exchange.Route is null;
         var headers = exchange.Http.Request.Headers;
         List<string>? forged = null;

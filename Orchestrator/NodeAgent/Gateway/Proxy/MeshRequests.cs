@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Routes a call between services by the address that the caller dialled, never by its Host header.</summary>
+/// <summary>Routes a service mesh call by the address that the caller dialled, never by its Host header.</summary>
 internal static class MeshRequests
 {
     /// <returns>null if the request is to be forwarded</returns>
@@ -10,6 +10,7 @@ internal static class MeshRequests
     {
         var destination = exchange.Connection.Destination!;
         var upstream = table.ByVirtualAddress.GetValueOrDefault(destination.Address);
+        // An alias is a port of a service name, which is like a Kubernetes Service.
         if (upstream is null && table.ByAlias.TryGetValue(destination, out var target))
             (upstream, exchange.Alias) = (target.Choose(exchange.Client.Text), target.Alias);
 

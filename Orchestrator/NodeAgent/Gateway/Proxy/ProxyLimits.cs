@@ -8,7 +8,7 @@ internal sealed record ProxyLimits
     public const int HeaderCount = 200;
     public const int StreamsPerConnection = 1000;
 
-    /// <summary>This limit and the next two apply separately to the gateway and to the mesh.</summary>
+    /// <summary>This limit and the next two apply separately to the gateway and to the service mesh.</summary>
     public int Connections { get; init; } = 32768;
 
     /// <summary>The limit per IPv4 address or IPv6 /64 prefix. Trusted proxies are exempt.</summary>

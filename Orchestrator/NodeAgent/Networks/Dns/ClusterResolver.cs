@@ -91,7 +91,7 @@ internal static class ClusterResolver
             return null;
         var named = found.Addresses;
 
-        // A service name can be removed, or be hidden by another with the same DNS name.
+        // A service name (like a Kubernetes Service) can be removed, or be hidden by another with the same DNS name.
         var ttl = named.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
         var texts = (type is DnsReply.AddressType or AnyType ? named.V4 : [])
             .Concat(type is DnsReply.Address6Type or AnyType ? named.V6 : []);

@@ -72,6 +72,7 @@ public sealed record DnsOwnService(string Id, Dictionary<string, NamedAddresses>
 /// <param name="Name"><c>HOST.SUBDOMAIN.NAMESPACE</c></param>
 public sealed record DnsSelf(string Name, NamedAddresses Addresses);
 
+/// <summary>The records of a service name, which is like a Kubernetes Service.</summary>
 /// <param name="Hosts">its tasks, by host name</param>
 /// <param name="ExternalName">the target of its CNAME record; empty if it has none</param>
 public sealed record DnsServiceName(

@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>
-/// The <c>iptables</c> commands that add or remove swarmnet's rules, given the output of <c>iptables -S</c>. Pure.
+/// The <c>iptables</c> commands that add or remove swarmnet's rules, given the output of <c>iptables -S</c>. The
+/// interface <c>sn0</c> leads from the host to the overlay networks, and the tunnel is WireGuard's device. Pure.
 /// </summary>
 internal static partial class FirewallPlan
 {

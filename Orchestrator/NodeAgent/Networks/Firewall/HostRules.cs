@@ -6,8 +6,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>
-/// The host's nftables rules: they send published ports to the router (the network namespace for overlay traffic), and
-/// keep the client's address. One transaction replaces all rules but keeps the hooks, so no packet sees a partial set.
+/// The host's nftables rules: they send published ports through the interface <c>sn0</c> to the router (the network
+/// namespace for overlay traffic), and keep the client's address. One transaction replaces all rules but keeps the
+/// hooks, so no packet sees a partial set.
 /// </summary>
 /// <remarks>
 /// A late or out-of-window packet from a client is not translated (see <see cref="RouterRules"/>), and the host would

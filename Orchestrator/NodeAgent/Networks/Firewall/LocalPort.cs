@@ -15,7 +15,7 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
 }
 
 /// <summary>A host port that is forwarded to a local task.</summary>
-/// <param name="Entry4">the router address that represents the host address; null if IPv4 is not used</param>
+/// <param name="Entry4">the DNAT target in the router (the overlay's network namespace); null without IPv4</param>
 /// <param name="Entry6">null if IPv6 is not used</param>
 /// <param name="Target">the task's port</param>
 internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress? Entry6, uint Target)

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>The contents of the router's nftables table that enforces the allow-lists of local tasks. Pure.</summary>
+/// <summary>The nftables table that enforces the allow-lists of local tasks (interfaces <c>t*</c>). Pure.</summary>
 /// <remarks>
 /// Rules never change while they exist; only set elements do. A packet that is in a chain while its rules are replaced
 /// could miss an allowed caller, and the refusal would reset a valid connection.

@@ -25,7 +25,6 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     /// <summary>If true, call <see cref="EndAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
     internal bool HasPendingResets => _resets.Values.Any(schedule => schedule.IsPending);
 
-    /// <summary>The servers of the connections that have been scheduled for a reset.</summary>
     internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
 
     /// <summary>Moves these tasks' clients to other tasks with their next packet. Keeps open connections.</summary>
@@ -45,8 +44,8 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
             await _table.ListAsync(family, ct),
             flow => flow.Mark != RouterRules.OutboundMark || !flow.Server.Equals(flow.Destination));
 
-        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination))
-            .Where(IsOpen).Select(flow => flow.Server).ToHashSet();
+        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpen(flow))
+            .Where(flow => OverlayAddresses.IsEntry(flow.Destination)).Select(flow => flow.Server).ToHashSet();
         var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark
             || (!inUse.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
 
@@ -55,6 +54,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         var waiting = _table.AwaitingServer(
             Array.FindAll(flows, flow => dead.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
         var due = resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
+        // A client of a stopping task is moved only if it uses UDP, or if its handshake is unanswered.
         var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
             family, [.. dead.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);

@@ -46,7 +46,7 @@ internal static class OverlayAddresses
     /// <summary>The source MAC of its tasks' calls to published ports. Version 0.2 sets no mark for it.</summary>
     internal static string CallerMac(int node) => $"02:73:6e:40:{node >> 8:x2}:{node & 255:x2}";
 
-    /// <summary>The length of the prefix that contains all nodes' <see cref="Hop4"/> addresses.</summary>
+    /// <summary>The prefix length of <see cref="Hop4"/>, which is a router's address on the VXLAN network.</summary>
     internal const int HopPrefix = 18;
 
     internal static string Hop4(int node) => $"169.254.{node >> 8}.{node & 255}";

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Decides when the clients of removed tasks get <see cref="ChallengeSegments"/>. Does no I/O.</summary>
+/// <summary>Decides when removed tasks' idle clients are challenged: made to send, and so reset. Does no I/O.</summary>
 /// <param name="delay">a task that returns within this time keeps its idle connections</param>
 internal sealed class ResetSchedule(TimeSpan delay)
 {
@@ -40,7 +40,7 @@ internal sealed class ResetSchedule(TimeSpan delay)
                 entry = entry with { DueAt = now + Interval, Sent = entry.Sent + 1 };
             }
             else if (isDue && entry.IsRefused)
-                continue;
+                continue; // no attempt is left: the caller deletes the conntrack entry of a forgotten connection
             _entries[KeyOf(flow)] = entry;
         }
         return due;

@@ -9,8 +9,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The router: the node's network namespace for overlay traffic. It has two links: a veth pair to the host, and a VXLAN
-/// device to the other routers. A partial setup left by a killed daemon is completed or recreated.
+/// The router: the node's network namespace for overlay traffic. The "uplink" is its veth pair to the host (<c>up0</c>,
+/// and <c>sn0</c> on the host). The "link" is its VXLAN device to the other routers (<c>vx0</c>). A partial setup left
+/// by a killed daemon is completed or recreated.
 /// </summary>
 internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns)
 {

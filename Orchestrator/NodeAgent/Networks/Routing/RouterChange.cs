@@ -74,7 +74,8 @@ internal sealed record RouterChange(
                     .Append(" }\n");
     }
 
-    private static string Adds(SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
+    private static string Adds(
+        SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
         string.Concat(after
             .Where(entry => !before.TryGetValue(entry.Key, out var old) || old != entry.Value)
             .Select(entry => entry.Value.Create + "\n"));

@@ -5,7 +5,8 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
 /// The static rules of the router (the node's network namespace for overlay traffic), for <c>nft -f</c>. They can be
-/// reapplied at any time: sets and maps keep their elements.
+/// reapplied at any time: sets and maps keep their elements. The interface <c>up0</c> leads to the host, <c>vx0</c> to
+/// other nodes, and <c>t*</c> to tasks.
 /// </summary>
 /// <remarks>
 /// <para>Connection marks: 1 to 0xffff is the node through which a client entered, 0x10000 a client that entered here,

@@ -21,7 +21,7 @@ internal sealed record RouterState(
     /// <param name="networks">the networks of this node's tasks</param>
     /// <param name="published">host ports that are forwarded to this node's tasks</param>
     /// <param name="hasIpv6">the kernel supports IPv6 routes</param>
-    /// <param name="mesh">null if no connection goes through the mesh</param>
+    /// <param name="mesh">null if no connection goes through the service mesh</param>
     internal static RouterState Of(
         NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
         MeshRedirect? mesh = null)
@@ -43,7 +43,7 @@ internal sealed record RouterState(
         foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
             state.AddPrimary(route);
         state.AddSynDrops(view);
-        if (!view.Names.IsEmpty)
+        if (!view.Names.IsEmpty) // service names, which are like Kubernetes Services
             state.AddNames(view, local, mesh ?? MeshRedirect.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port, view);
@@ -301,7 +301,6 @@ internal sealed record RouterState(
     private static uint TargetOf(RoutedTask task, PortConfig port) => (task.Ports.FirstOrDefault(
         own => own.Protocol == port.Protocol && own.Published == port.Published) ?? port).Target;
 
-    /// <summary>Addresses of these tasks on the network, both families.</summary>
     private static IPAddress[] Targets(IEnumerable<RoutedTask> tasks, NetworkId network) =>
         [.. tasks.SelectMany(task => task.Addresses).Where(address => address.Network == network).SelectMany(IpsOf)];
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The addresses of one family on the veth pair between a host and its router.</summary>
+/// <summary>One family's addresses on the veth pair between a host and its router, the overlay's namespace.</summary>
 /// <param name="Block">contains all of them</param>
 /// <param name="Entries">router addresses that each represent one specific address of the host</param>
 internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Router, IPNetwork Entries)

@@ -37,7 +37,7 @@ internal sealed partial class ContainerCreator(
         if (PushedReference.IsPushed(task.Container.Image))
             body.Image = PushedReference.InEngine(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
-        if (!task.Shared.IsEmpty)
+        if (!task.Shared.IsEmpty) // the containers whose network or volumes the task shares
         {
             // A task that waits for a shared container retries often: pull a missing image now, but refresh it later.
             await _images.FetchAsync(task, ct);

@@ -10,7 +10,7 @@ internal static class ContainerLabels
     public static ImmutableSortedDictionary<string, string> For(RuntimeTask task)
     {
         var labels = task.Container.Labels.ToBuilder();
-        // Docker's tools expect one container for each task.
+        // Docker's tools expect one container for each task, so a pod's other containers (members) lack its labels.
         if (task.Pod is { Member.Length: > 0 } role)
         {
             labels.RemoveRange([.. labels.Keys.Where(key => key.StartsWith(Docker, StringComparison.Ordinal))]);

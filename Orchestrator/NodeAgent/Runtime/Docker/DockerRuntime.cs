@@ -101,7 +101,7 @@ public sealed class DockerRuntime(
 
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
-        if (!_owned.IsComplete(containerId))
+        if (!_owned.IsComplete(containerId)) // it may not have joined all of its networks
         {
             var container = await FindAsync(containerId, ct) ?? throw NotFound(containerId);
             await _joins.CompleteAsync(container, ct);

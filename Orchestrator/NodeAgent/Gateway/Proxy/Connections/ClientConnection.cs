@@ -10,7 +10,7 @@ internal sealed class ClientConnection(ListenerKind kind, RemoteClient peer)
     /// <summary>The remote address, or the one in the PROXY protocol header.</summary>
     public RemoteClient Peer { get; set; } = peer;
 
-    /// <summary>In the mesh, the virtual address and port that the caller dialled.</summary>
+    /// <summary>In the service mesh, the virtual address and port that the caller dialled.</summary>
     public IPEndPoint? Destination { get; init; }
 
     /// <summary>Null unless a local task calls the gateway.</summary>

@@ -51,7 +51,10 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket,
         (IPEndPoint)connection.LocalEndPoint!);
 
-    /// <summary>The host rewrites an external client's destination to the router's address, but not a task's.</summary>
+    /// <summary>
+    /// The uplink is the veth pair between the host and the router (the network namespace for overlay traffic). The
+    /// host rewrites an external client's destination to an uplink address, but not a task's.
+    /// </summary>
     private static TaskOrigin? OriginOf(ConnectionContext connection, TaskClients clients)
     {
         if (!clients.IsUplink(ClientAddress.Unmap(((IPEndPoint)connection.LocalEndPoint!).Address)))

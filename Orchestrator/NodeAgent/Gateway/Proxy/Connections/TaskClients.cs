@@ -18,7 +18,7 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
     private readonly AddressRanges _uplink =
         new([.. networks.Where(network => network.IsUplink).SelectMany(network => network.Subnets)]);
 
-    /// <inheritdoc cref="ProxyNetwork.IsUplink"/>
+    /// <summary>The uplink is the veth pair through which external clients enter the proxy's namespace.</summary>
     public bool IsUplink(IPAddress address) => _uplink.Contains(address);
 
     /// <param name="client">the peer's address, or the one that a trusted proxy has reported</param>
@@ -31,9 +31,9 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
         var network = _networks.Where(pair => pair.Subnets.Contains(task.Address)).Select(pair => pair.Network)
             .FirstOrDefault();
         if (network?.Sites.Contains(site.Id) == true)
-            return true;
+            return true; // it can also reach the site directly
         if (client.Equals(task.Address))
-            return allowed.Contains(task.Node);
+            return allowed.Contains(task.Node); // no trusted proxy is involved: the node must be listed too
         // The range of a trusted proxy can also cover tasks by accident.
         return network is not null && (network.Namespace.Length == 0 || network.Namespace == site.Namespace);
     }

@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
-/// <summary>The services behind one port of a service name.</summary>
+/// <summary>The services behind an alias: one port of a service name, which is like a Kubernetes Service.</summary>
 internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> upstreams)
 {
     private uint _requests;

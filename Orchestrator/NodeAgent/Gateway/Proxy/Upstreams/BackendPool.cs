@@ -37,6 +37,7 @@ internal sealed class BackendPool
         (_all, _random) = (backends, (ulong)seed);
         foreach (var (backend, task) in backends.Zip(service.Tasks))
             (backend.Spec, _byHash[backend.Hash]) = (task, backend);
+        // A standby is an old task that stays as a last resort until its replacement has been ready long enough.
         _standbys = Array.FindAll(backends, backend => backend.Spec.IsStandby);
         _stable = Array.FindAll(backends, backend => !backend.Spec.IsStandby);
         if (service.Http.Split is not { } split)

@@ -21,14 +21,14 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <summary>How long a response of unknown length, possibly a normal page, may continue in an outage.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
-    private CancellationToken _outage;
+    private CancellationToken _outage; // cancelled when the service's last task is about to stop, with requests queued
     private TimedRequestBody? _body;
     private List<Backend>? _tried;
     private long _startedAt;
     private bool _isSticky;
     private ulong? _cookie;
     private HttpRequestMessage? _message;
-    private bool _isTrial;
+    private bool _isTrial; // the task's circuit breaker had ejected it, so this attempt tests it (half-open)
     private bool? _countedAsFailed;
 
     public RequestDeadline Deadline { get; } = new(limits.BodyIdleTimeout, exchange.Time);

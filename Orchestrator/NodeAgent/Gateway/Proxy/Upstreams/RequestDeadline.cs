@@ -21,7 +21,7 @@ internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
     /// <summary>Keeps its value once the deadline has expired.</summary>
     public bool WaitsForClient { get; private set; }
 
-    /// <summary>The response has begun, so only an outage can make the deadline expire.</summary>
+    /// <summary>The response has begun, so only an outage (no task is left) can make the deadline expire.</summary>
     public bool IsStreaming { get; private set; }
 
     /// <param name="taskTimeout">zero for none; null for no client timeout either</param>

@@ -7,8 +7,8 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>
-/// Forwards a request of the gateway or the mesh. Each round chooses a task, sends the request, and after a failure
-/// chooses another task if a retry is safe. With a hold policy, a request without a reachable task waits for one.
+/// Forwards a request of the gateway or the service mesh. Each round chooses a task and sends the request; a failure is
+/// retried on another task if that is safe. With a hold policy, a request without a reachable task waits for one.
 /// </summary>
 internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
 {
@@ -71,13 +71,13 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
 
                 hold ??= upstream.Service.Http.Hold;
                 mayHold = hold is not null && MayWaitAfter(attempt, reply);
-                if (!mayHold || attempt.HasAlternative())
+                if (!mayHold || attempt.HasAlternative()) // a task that is being waited for must not be ejected
                     Record(exchange, backend, reply);
                 if (http.Response.HasStarted || (reply is null && attempt.Next is null))
                     return EndResponse(exchange, reply);
                 backend = attempt.Next ?? RetryTaskFor(attempt, reply!);
                 if (backend is null && mayHold)
-                    exchange.Attempts--;
+                    exchange.Attempts--; // a failed connection that leads to waiting uses up no retry
                 http.Response.Clear();
             }
             return reply;
