@@ -4,7 +4,7 @@ internal enum VerdictKind
 {
     Waiting,
 
-    /// <summary>The service has settled, and is watched briefly to confirm that it is stable.</summary>
+    /// <summary>No task is starting or stopping (settled). The service is watched briefly for a crash.</summary>
     Verifying,
     Converged,
     Paused,

@@ -1,10 +1,10 @@
 namespace Orchestrator.Client.Kubernetes;
 
-/// <summary>A Secret, ConfigMap or PersistentVolumeClaim that is in the cluster, but not in the files.</summary>
+/// <summary>A Secret, ConfigMap or PersistentVolumeClaim that is in the cluster, but not in the manifests.</summary>
 /// <param name="Stack">the prefix of its names; null if it was applied, or created key by key</param>
 public sealed record ExistingObject(string Namespace, string Kind, string Name, string? Stack)
 {
-    /// <summary>The names of its secrets or configs.</summary>
+    /// <summary>The names of the Docker secrets or configs that hold its keys, one for each key.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 
     /// <summary>The data keys, except those that are known only by a hash in a secret's or config's name.</summary>

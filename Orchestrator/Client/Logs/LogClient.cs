@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Logs;
 
-/// <summary>API calls for the logs of services, tasks and stacks.</summary>
 internal static class LogClient
 {
     public static Task<Stream> StreamLogsAsync(

@@ -3,7 +3,6 @@ using System.Text;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>Writes rows in aligned columns.</summary>
 public sealed class TextTable
 {
     private const int MinColumn = 10;

@@ -2,7 +2,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>The flags of an allow-list. Removing the last caller leaves <c>none</c>.</summary>
+/// <summary>The flags of an allow-list. Removing the last caller leaves <c>none</c>, which denies all.</summary>
 internal static class AllowFromFlag
 {
     private static ServiceOption Option => NetworkPolicyOptions.AllowFrom;

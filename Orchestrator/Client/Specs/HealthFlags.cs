@@ -2,7 +2,6 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>The --health-* flags.</summary>
 internal static class HealthFlags
 {
     private const string None = "NONE";

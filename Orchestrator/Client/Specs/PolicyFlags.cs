@@ -4,7 +4,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>--restart-*, --update-* and --rollback-*.</summary>
 internal static class PolicyFlags
 {
     private const string UpdateOrderNote = "\nDrains and rebalancing also follow this order. Without an update policy, "

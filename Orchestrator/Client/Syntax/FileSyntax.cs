@@ -2,7 +2,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Syntax;
 
-/// <summary>Parses the values of --secret and --config.</summary>
 public static class FileSyntax
 {
     /// <summary><c>db_password</c>, or <c>source=db_password,target=password,uid=0,gid=0,mode=0440,follow=false</c>.

@@ -27,7 +27,6 @@ public static class KeyValues
         return result;
     }
 
-    /// <summary>The text before the first <c>=</c>.</summary>
     public static string KeyOf(string text) =>
         text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? text[..at] : text;
 

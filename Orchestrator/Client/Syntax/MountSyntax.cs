@@ -32,7 +32,7 @@ public static class MountSyntax
         return mount.Type == Scratch ? AsScratch(mount, scratch) : mount;
     }
 
-    /// <summary>In the API it is a volume with a reserved driver, which Docker's clients preserve.</summary>
+    /// <summary>Like an emptyDir. In the API: a volume with a reserved driver, which Docker's clients keep.</summary>
     private static MountDto AsScratch(MountDto mount, SortedDictionary<string, string> options)
     {
         if (string.IsNullOrEmpty(mount.Source))

@@ -3,7 +3,6 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>A request body.</summary>
 /// <param name="Json">UTF-8</param>
 public sealed record ApiBody(byte[] Json)
 {

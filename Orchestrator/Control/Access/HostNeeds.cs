@@ -50,8 +50,8 @@ public static class HostNeeds
     public static IEnumerable<HostNeed> Of(ServiceSpec spec, StateSnapshot state, int? apiPort) =>
     [
         .. OfContainer(spec),
-        .. spec.Template.PodContainers().SelectMany(member => OfContainer(spec.ViewOf(member))
-            .Select(need => need with { Setting = $"{need.Setting} in container {member.Name}" })),
+        .. spec.Template.PodContainers().SelectMany(container => OfContainer(spec.ViewOf(container))
+            .Select(need => need with { Setting = $"{need.Setting} in container {container.Name}" })),
         .. spec.Template.Networks.Select(attachment => OfAttachment(attachment, state)).OfType<HostNeed>(),
         .. OfLogs(spec.Template.LogDriver),
         .. OfReservations(spec.Template.Resources?.Reservations, state),

@@ -21,7 +21,7 @@ public static class ServiceReach
         if (node.Runtime == NodeDescription.ProcessRuntime)
             yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
-        // The agent denies host volumes to a restricted task, and its author must be able to correct the service.
+        // The agent denies volumes with driver options to such a task, and its author must be able to fix the service.
         if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
         var tracked = VolumeMounts.Of(state, task);
@@ -52,7 +52,7 @@ public static class ServiceReach
         }
     }
 
-    /// <summary>The services that share this one's network or volumes, or wait to.</summary>
+    /// <summary>The services that share this one's network or volumes, or wait to. Claims index them.</summary>
     public static IEnumerable<Service> Sharers(StateSnapshot state, Service service)
     {
         var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name))

@@ -66,6 +66,7 @@ public sealed class AutoscaleController : IController
         }
         var (stored, current) = (record?.Replicas ?? (int)service.Spec.Mode.Replicas, (int)state.ReplicasOf(service));
         var tracked = Track(service, policy, record, now);
+        // The two differ if the stored count is outside the policy's range. That correction is recorded first.
         var decision = stored == current
             ? Evaluate(context, service, policy, tracked, current)
             : new() { At = now, From = stored, To = current, Desired = current, Cause = ScalingCause.Bounds };

@@ -27,7 +27,7 @@ public sealed class IdleTimer
     private DateTimeOffset _checkedAt;
     private ulong _revision;
 
-    /// <summary>A node has sent an <see cref="ActivationRequest"/> for the service.</summary>
+    /// <summary>A node's proxy needs a task for an HTTP request: see <see cref="ActivationRequest"/>.</summary>
     public void Request() => _isRequested = true;
 
     /// <summary>While the service has replicas, call it at least once for each period of the usage reports.</summary>

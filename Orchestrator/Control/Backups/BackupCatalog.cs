@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// Queries the backup policies, their volumes and their runs (backups and restores). A copy is a volume's data on one
-/// node. A slot template names the volumes of all replicas of a service. Pure.
+/// node. A slot template, such as <c>data-{{.Task.Slot}}</c>, names the volumes of all replicas of a service. Pure.
 /// </summary>
 public sealed class BackupCatalog(StateSnapshot state)
 {

@@ -2,7 +2,7 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// The IDs that tag the snapshots of this cluster and of the clusters that it was restored from, its originals. Each
-/// cluster restore (a fork) adds one. Pure.
+/// cluster restore (a fork) adds one. A rehearsal is a test restore beside the running original. Pure.
 /// </summary>
 public sealed class BackupOwners(Cluster cluster)
 {
@@ -16,7 +16,7 @@ public sealed class BackupOwners(Cluster cluster)
 
     public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.OwnerOf(snapshot) == CurrentId;
 
-    /// <returns>0 for an unrelated cluster, such as a rehearsal of this one; the highest for this cluster</returns>
+    /// <returns>the owner's position from 1, the first original, up to this cluster; 0 for any other cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ids, SnapshotNames.OwnerOf(snapshot)) + 1;
 
     /// <summary>This cluster cannot know whether that restore was a recovery or a rehearsal.</summary>

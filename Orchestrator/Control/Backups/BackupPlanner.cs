@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// Decides the transitions of runs (backups and restores) that need no restic: admission, stopping tasks and timeouts.
-/// The runs of a group, its members, advance together. A step is the restic work of one phase. Pure.
+/// The runs for the volumes of the same tasks (a group) advance together. A step is a phase's restic work. Pure.
 /// </summary>
 public static class BackupPlanner
 {
@@ -56,6 +56,7 @@ public static class BackupPlanner
     {
         var transitions = new RunTransitions(state, run, now);
         var members = transitions.Members;
+        // An error is first copied to all runs (below), which stops their steps. The group fails once these have ended.
         if (members.All(member => member.Error.Length > 0))
             return members.Any(member => hasWorker(member.Id)) ? [] : transitions.Fail(run.Error);
         var isStopping = members.All(member => member.Phase == BackupPhase.Stopping);
@@ -81,7 +82,7 @@ public static class BackupPlanner
         };
     }
 
-    /// <summary>The first error or timeout of a member. One that waits for the others' transfers has none.</summary>
+    /// <summary>The first error or timeout in a group. A run that waits for the others' transfers has none.</summary>
     private static string? ErrorOf(BackupRun[] members, bool areAllStopping, DateTimeOffset now) =>
         Array.Find(members, member => member.Error.Length > 0)?.Error ?? members
             .Where(member => areAllStopping || member.Phase != BackupPhase.Stopping)

@@ -32,6 +32,7 @@ public static class CommandTargets
 
     public static string NoTask(string volume) => $"no running task mounts volume {volume}, so the command cannot run";
 
+    /// <summary>The host permissions and service accounts of the task, and of services linked by sharing.</summary>
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };

@@ -4,15 +4,18 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides when the database on a new copy of a volume is ready to import a dump. Pure.</summary>
+/// <summary>
+/// Decides when a database is ready to import a dump. It starts on a new copy of its volume (a Docker volume on one
+/// node), in a task that is isolated: it gets no traffic until the import has ended. Pure.
+/// </summary>
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
     /// <summary>For pulling the image and initializing the database.</summary>
     public static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>
-    /// The node has seen the task listen, see <see cref="Assignment.MustListen"/>. These delays are for the images
-    /// without ports, and for nodes of version 0.4 and earlier.
+    /// The wait after the task is ready. A node reports that only once the task listens, so the delays are for images
+    /// without ports, and for nodes of version 0.4 and earlier. See <see cref="Assignment.MustListen"/>.
     /// </summary>
     private static readonly TimeSpan DelayWithCheck = TimeSpan.FromSeconds(5);
 
@@ -49,6 +52,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         if (restores.Find(other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt)
             is { } failed)
             return $"the restore of volume {failed.Volume}, which the same task mounts, failed";
+        // The task needs all its volumes, so the timeout starts only when the last restore has reached this phase.
         if (restores.Exists(other => !other.IsFinished && other.Phase != BackupPhase.Starting))
             return null;
         return now - restores.Append(run).Max(other => other.PhaseStartedAt) > StartTimeout

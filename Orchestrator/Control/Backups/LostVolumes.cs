@@ -25,7 +25,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
     public IEnumerable<List<Volume>> Groups(DateTimeOffset now)
     {
-        // A restore in progress comes last: its task may wait for a volume whose restore has not been started.
+        // A dump being loaded (its earlier copy is stale) comes last: its task may wait for a volume not yet restored.
         var remaining = Copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
             .OrderBy(copy => copy.IsStale).ToList();
         while (remaining is [var first, ..])
@@ -73,6 +73,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
         + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}");
 
+    /// <summary>A restore is loading its replacement, or a service that is not global lacks a ready task.</summary>
     public bool IsNeeded(Volume copy) =>
         copy.IsStale || _users.UsersOf(copy).Any(user => user.PinnedNode is null && !HasServingTask(user.ServiceId));
 

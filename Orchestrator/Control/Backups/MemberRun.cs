@@ -43,7 +43,7 @@ public sealed class MemberRun(StateSnapshot state, BackupRun run)
     private IEnumerable<Candidate> Ready =>
         Running.Where(member => member.Task.Status.IsServing && !_member.Failed.Contains(member.Copy.DisplayName));
 
-    /// <summary>A folder may be local, so restic stays on one node while the member changes.</summary>
+    /// <summary>A repository in a folder may be local, so restic stays on one node while the member changes.</summary>
     /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
     public static NodeId? FolderNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
     {

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Recognizes the volumes of replicated software, whose members must not return to older data. Pure.</summary>
 internal static class ReplicaVolumes
 {
-    /// <summary>A role probe or the backup policy indicates that the volume's service replicates the data.</summary>
+    /// <summary>A role probe, which finds the primary, or the backup policy indicates replication.</summary>
     public static bool IsReplicated(StateSnapshot state, Volume copy) =>
         new BackupCatalog(state).PolicyOf(copy.Namespace, copy.DisplayName) is { Settings.DumpsOneMember: true }
         || new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)

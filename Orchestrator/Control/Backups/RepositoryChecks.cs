@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>A repository that has backups.</summary>
+/// <summary>A repository that has backups. Its target is its location, with the node for a local folder.</summary>
 /// <param name="Policy">the policy of its newest backup</param>
 /// <param name="Backups">the last successful one of each volume, newest first</param>
 /// <param name="Last">null if it was never checked</param>
@@ -13,7 +13,7 @@ public sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRu
     public int NextRound => Last is null ? 0 : Last.Round + (Last.Error.Length == 0 ? 1 : 0);
 }
 
-/// <summary>Decides which repository to check, and which part of its data to read. Pure.</summary>
+/// <summary>Decides in which repository to run <c>restic check</c>, and which part of its data to read. Pure.</summary>
 public static class RepositoryChecks
 {
     public static readonly TimeSpan Interval = TimeSpan.FromDays(1);

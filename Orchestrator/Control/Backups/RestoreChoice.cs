@@ -6,7 +6,9 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// Chooses the snapshot of a restore, and those of the volumes that are restored with it. A set is the snapshots taken
-/// during one stop of the tasks, and partners are its other volumes. Siblings are mounted by the same tasks. Pure.
+/// during one stop of the tasks, and partners are its other volumes. Siblings are mounted by the same tasks. A good
+/// snapshot has no <see cref="SnapshotHistory.DefectOf"/>. A fork is a cluster that was restored from the backup of
+/// another, its original, perhaps only as a test (a rehearsal). Pure.
 /// </summary>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
@@ -104,6 +106,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {good}");
     }
 
+    /// <summary>A later snapshot that was taken after a volume was replaced or emptied, perhaps on purpose.</summary>
     private ResticSnapshot? LaterSuspect(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .SkipWhile(s => s.Id != chosen.Id).Skip(1)
         .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsSuspect(run.Source, s));

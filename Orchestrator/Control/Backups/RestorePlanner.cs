@@ -94,6 +94,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         var template = _catalog.BackupNameOf(ns, name);
         var namesMember = template != name;
         var hasCommand = !run.Settings.Command.IsEmpty;
+        // One member with a source but no command is an ordinary restore of that volume.
         if (!BackupPolicy.IsTemplate(template) || (namesMember && options is { HasSource: true, HasCommand: false }))
             return null;
         var namesDump = hasCommand && (options.HasSource || options.HasRepository);
@@ -128,7 +129,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
             + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
 
-    /// <summary>Chooses whether a dump is loaded into a new copy of the volume or in the running task.</summary>
+    /// <summary>
+    /// A lost copy, or one without a ready task if a node is named, is replaced by an empty one. Otherwise the dump is
+    /// loaded into a duplicate, so that a failure can be undone, or as the last resort in the running task.
+    /// </summary>
     private BackupRun PlaceDump(BackupRun run)
     {
         if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))

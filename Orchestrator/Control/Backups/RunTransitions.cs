@@ -6,9 +6,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The changes that take a run (a backup or restore) and its group to the next phase. A copy is a volume's data on one
-/// node. A hold reserves a copy for the run, and changes in the same transaction as the phase. A lineage identifies
-/// the data, and changes when the volume starts over. Pure; one instance for each decision.
+/// The changes that take a run (a backup or restore) and its group, the runs for the volumes of the same tasks, to the
+/// next phase. A copy is a volume's data on one node. A hold reserves a copy for the run, and changes in the same
+/// transaction as the phase. A lineage identifies the data, and changes when the volume starts over. A member is the
+/// database replica that runs a dump or restore command for all replicas. Pure; one instance for each decision.
 /// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
 /// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
 /// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the switch to that copy.</para>
@@ -60,6 +61,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Wait(reason);
         if (Array.Find(members, member => ActiveOf(member).Length > 1) is { } several)
             return Fail(MultipleCopiesError(several.Volume));
+        // A volume's backup and a dump for the running task use the active copy's node. Other restores have their own.
         var node = run.NodeId;
         if (!run.IsCluster && !run.LoadsNewCopy && (!run.IsRestore || !run.Settings.Command.IsEmpty))
         {
@@ -91,6 +93,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
                 ? Regroup() ?? Enter(BackupPhase.Saving, Members)
                 : [];
+        // A restore also evicts the suspended tasks, which must start again on the new copy.
         // A task on a lost node can only write to the copy that becomes stale.
         var reachable = Array.FindAll(active, IsReachable);
         if (reachable.Any(copy => !copy.Hold!.IsBroken && !VolumeHolds.AreUsersStopped(state, copy)))
@@ -124,6 +127,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <param name="listings">from <see cref="StepPlan"/></param>
     public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
+        // Two failures restart the backup instead of ending it: a member's failed dump, and data that was emptied.
         if (run.Member is not null && new MemberRun(state, run).Retry(result) is { } retry)
             return Enter(retry.Phase, [retry]);
         if (result.IsEmptied && ActiveOf(run) is [var emptied] && IsHeldBy(emptied, run))
@@ -180,7 +184,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private ImmutableArray<Change> RestartAsReplaced(Volume emptied, string error)
     {
         _draft.Put(emptied with { Origin = run.Id });
-        // The other runs of a group are in progress, so a member only repeats its step.
+        // The other runs of a group are in progress, so a run in a group only repeats its step.
         return run.Group.Length > 0
             ? Enter(run.Phase, [run.WithWarning(error).WithWarning(ReplacedWarning(run))])
             : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).WithWarning(error)]);
@@ -373,6 +377,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         .SelectMany(member => CopiesOf(member).Where(copy => !IsHeldBy(copy, member)))
         .Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null);
 
+    /// <summary>Enters the phase, releases the group's holds, and completes or undoes the load of a dump.</summary>
     private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> members)
     {
         if (phase == BackupPhase.Failed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })

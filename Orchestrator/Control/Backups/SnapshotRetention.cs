@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides which snapshots the retention removes. Pure.</summary>
+/// <summary>Decides which snapshots the retention removes. Partners are volumes saved together. Pure.</summary>
 /// <param name="rulesOf">by volume; null without a policy</param>
 internal sealed class SnapshotRetention(
     SnapshotHistory history, Func<string, BackupRetention?> rulesOf, DateTimeOffset now)

@@ -20,7 +20,7 @@ public sealed class StepCall(BackupRepository repository, ResticStreamRequest re
     public ResticResult Result { get; set; } = new();
 }
 
-/// <summary>The restic requests (the step) of a run's current phase. Pure; one instance for each attempt.</summary>
+/// <summary>The restic requests (the step) of a backup's or restore's phase. Pure; one instance per attempt.</summary>
 public sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
@@ -152,7 +152,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         }
     }
 
-    /// <summary>Lists the volumes that were saved together with these. An error only stays in the listing.</summary>
+    /// <summary>Lists the other volumes that were saved with these (partners). An error stays in the listing.</summary>
     private IEnumerable<StepCall> ListPartners()
     {
         var partners = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())

@@ -4,8 +4,9 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// Distinguishes the snapshots of a volume's accepted data from those taken after the volume was replaced, possibly by
-/// an empty one. A lineage is an ID of the data that changes on replacement. Snapshot tags record it. The runs and the
-/// volume's copy are evidence only where tags are missing, as before version 0.4. Pure.
+/// an empty one. A user accepts a replacement with <c>--accept</c>, or by restoring it. A lineage is an ID of the data
+/// that changes on replacement. Snapshot tags record it. Backup runs and the volume's record (its copy) are evidence
+/// only without tags, as before version 0.4. Related snapshots are of this cluster or one it was restored from. Pure.
 /// </summary>
 public sealed class VolumeLineage
 {

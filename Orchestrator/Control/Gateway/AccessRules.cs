@@ -2,7 +2,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Combines the logins and allow-lists of two specs of a service, for each host and path. Pure.</summary>
+/// <summary>Merges the authentication and client allow-lists of two specs, per host and path (scope). Pure.</summary>
 internal static class AccessRules
 {
     private static readonly ServiceOption[] Rules =

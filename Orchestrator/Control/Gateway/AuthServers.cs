@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Resolves the forward authentication server of a service, its "user". A proxy can reach every task, and passes a
+/// Resolves the forward authentication server of a protected service (site). A proxy reaches every task, and passes a
 /// denial's body to the client, so the limits of namespaces and allow-lists are enforced here. Pure.
 /// </summary>
 public static class AuthServers
@@ -130,5 +130,6 @@ public static class AuthServers
         state.In(user.Namespace).NetworksOf(user.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
+    /// <param name="IsEarlier">only an earlier spec has the address, and may still apply during an update</param>
     private sealed record Link(ServiceId User, string Url, AuthServer Server, bool IsEarlier);
 }

@@ -16,6 +16,7 @@ internal static class DomainRollback
     {
         if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsPolicy(label)))
             return merged;
+        // Labels change without new tasks, so use the last spec of those tasks, and for routes the last with domains.
         var template = TemplateIdentity.Canonical(tasks.Spec);
         var last = state.RevisionsOf(tasks.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
@@ -24,6 +25,7 @@ internal static class DomainRollback
         if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(tasks.ServiceId) is { } service)
             adjusted = EarlierPaths.WithPrefixes(EarlierPaths.WithRoutes(state, service, adjusted, routed), routed);
         adjusted = AccessRules.Restore(adjusted, routed);
+        // Keep as many current options as possible: each step restores more only if the result still cannot work.
         if (!CanBeServed(state, adjusted, last))
             adjusted = WithLabels(merged, last, GatewayRules.DependsOnProxy);
         if (CanBeEnforced(state, adjusted))
@@ -75,11 +77,11 @@ internal static class DomainRollback
         GatewayRules.Problem(spec) is null && RouteAdmission.NetworkProblem(state, spec) is null
         && (!GatewayOptions.ChangesNetworks(spec) || GatewayOptions.ChangesNetworks(last));
 
-    /// <summary>All traffic of the tasks must pass the router.</summary>
+    /// <summary>A node enforces network policies in its overlay router, so the tasks may use only overlays.</summary>
     private static bool CanBeEnforced(StateSnapshot state, ServiceSpec spec) =>
         !OptionRules.Active(spec).Any(NetworkPolicyOptions.All.Contains)
-        || (state.NetworksOf(spec) is { IsEmpty: false } routed
-            && spec.Template.Networks.All(joined => routed.Any(network => network.Id.Value == joined.Network)));
+        || (state.NetworksOf(spec) is { IsEmpty: false } overlays
+            && spec.Template.Networks.All(joined => overlays.Any(network => network.Id.Value == joined.Network)));
 
     private static bool IsPolicy(string label) =>
         ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);

@@ -30,7 +30,7 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
             }
     }
 
-    /// <summary>Retries while a running one-shot service blocks the change, and during a leader election.</summary>
+    /// <summary>Retries during a leader election, and while a run-once (one-shot) service blocks the change.</summary>
     public async Task<T> SendAsync<T>(Func<Task<T>> submit, CancellationToken ct)
     {
         var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());

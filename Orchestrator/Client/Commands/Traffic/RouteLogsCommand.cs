@@ -6,7 +6,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Traffic;
 
-/// <summary>Prints the access log of all nodes.</summary>
 internal static class RouteLogsCommand
 {
     private const string All = "all";

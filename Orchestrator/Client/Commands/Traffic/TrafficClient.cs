@@ -7,7 +7,6 @@ namespace Orchestrator.Client.Commands.Traffic;
 /// <param name="Since">Unix seconds</param>
 internal sealed record AccessLogQuery(string? Service, bool Follow, string Tail, string? Since, string? Status);
 
-/// <summary>API calls for request rates and the access log.</summary>
 internal static class TrafficClient
 {
     public static Task<TrafficDto> GetTrafficAsync(this ApiClient api, CancellationToken ct) =>

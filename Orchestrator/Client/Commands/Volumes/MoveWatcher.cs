@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary>Shows the progress of moves: a bar on a terminal, otherwise a line whenever it changes.</summary>
+/// <summary>Shows the progress of volume moves between nodes: a bar on a terminal, else a line per change.</summary>
 internal sealed class MoveWatcher(Invocation run)
 {
     private const int BarWidth = 20;

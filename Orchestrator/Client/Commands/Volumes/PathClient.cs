@@ -2,7 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary>API calls for the host paths that are bound to nodes.</summary>
+/// <summary>API calls for bound paths: sources of bind mounts that pin their tasks to the node with the data.</summary>
 internal static class PathClient
 {
     private const string Collection = "/swarmnet/v1/paths";

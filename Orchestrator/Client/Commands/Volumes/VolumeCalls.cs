@@ -2,7 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary>Volume queries that tolerate a missing volume.</summary>
+/// <summary>Queries that tolerate a missing volume. A copy is its data on one node, and stale once replaced.</summary>
 internal static class VolumeCalls
 {
     /// <returns>none if the volume does not exist</returns>

@@ -2,6 +2,10 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
+/// <summary>
+/// Removes, prunes and resets volumes. A copy is the Docker volume that holds a volume's data on one node. It is stale
+/// once another copy has replaced it, and incomplete if a move or restore has not finished filling it.
+/// </summary>
 internal static class VolumeChanges
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);

@@ -44,7 +44,7 @@ internal static class VolumeMoveCommand
             if (!cancels)
                 run.Error.WriteLine($"The old copy on node {move.From} is kept. To delete it: swarmnet volume rm "
                     + $"--stale {string.Join(' ', move.Volumes)}");
-            if (move.Message is not null)
+            if (move.Message is not null) // the data has moved, but a task has not started on it yet
                 return ExitCode.Failed;
         }
         run.Out.WriteLine(name);

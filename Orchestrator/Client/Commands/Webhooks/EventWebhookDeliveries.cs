@@ -3,7 +3,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
-/// <summary>Shows the delivery status of a webhook's events, and redelivers them.</summary>
 internal static class EventWebhookDeliveries
 {
     public static CliCommand Build() => new(

@@ -65,6 +65,7 @@ internal static class AllowLists
     {
         if (peer["ipBlock"] is { Exists: true } block)
         {
+            // The operator & reads both fields, so that neither is reported as unused.
             if (block["except"].Items.Length == 0 & block["cidr"].Text is "0.0.0.0/0" or "::/0")
                 return [Anyone];
             block.Warn("allows nobody: callers are identified by their service, not by their address");

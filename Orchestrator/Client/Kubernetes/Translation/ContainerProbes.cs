@@ -11,7 +11,8 @@ internal static class ContainerProbes
     {
         var startup = container["startupProbe"];
         var startPeriod = 0L;
-        // A sidecar's startup probe delays the main container, which this container may need in order to start.
+        // A peer (a further entry of "containers") runs as a sidecar, whose startup probe would delay the main
+        // container, which the peer may need. So the probe is only validated, and becomes the liveness start period.
         if (role == ContainerRole.Peer && startup.Exists)
         {
             Add("startup", startup, container, new OptionSet(), 0);

@@ -11,7 +11,7 @@ internal static class DisruptionBudgets
         foreach (var budget in set.All("PodDisruptionBudget"))
         {
             var (spec, selector) = (budget.Spec, budget.Spec["selector"]);
-            if (spec["minAvailable"].Exists & spec["maxUnavailable"].Exists)
+            if (spec["minAvailable"].Exists & spec["maxUnavailable"].Exists) // & marks both fields as translated
                 spec.Error("minAvailable and maxUnavailable are mutually exclusive");
             var selected = selector.Exists ? set.Select(LabelSelector.Of(selector)) : [];
             if (selected.Length == 0)

@@ -6,7 +6,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The secret or config that holds one key of a Secret or ConfigMap.</summary>
+/// <summary>The Docker secret or config (a "file") that holds one key of a Secret or ConfigMap.</summary>
 internal sealed record KeyFile(string Kind, string Name);
 
 /// <summary>The Secrets and ConfigMaps of a namespace, as one secret or config per key.</summary>
@@ -34,7 +34,7 @@ internal sealed class KeyFiles
             .OrderBy(file => file.Name, StringComparer.Ordinal),
     ];
 
-    /// <summary>Whether the object is in the files or in the cluster.</summary>
+    /// <summary>Whether the object is in the manifests or in the cluster.</summary>
     public bool Has(string kind, Field name) =>
         _objects.ContainsKey((kind, name.Text!)) || _set.FindExisting(kind, name) is not null;
 
@@ -54,7 +54,6 @@ internal sealed class KeyFiles
         return file;
     }
 
-    /// <summary>Every key of an object.</summary>
     public IEnumerable<KeyValuePair<string, KeyFile>> All(string kind, Field name, bool isOptional)
     {
         if (_objects.TryGetValue((kind, name.Text!), out var keys))

@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Node selectors as placement constraints.</summary>
+/// <summary>Node selectors as placement constraints. A <c>~</c> after the operator makes a constraint soft.</summary>
 internal static class NodeTerms
 {
     public const string Hostname = "node.hostname";

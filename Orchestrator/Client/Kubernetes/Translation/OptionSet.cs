@@ -39,7 +39,6 @@ internal sealed class OptionSet
         Labels[label] = value;
     }
 
-    /// <summary>Turns the option on if the field is true.</summary>
     public void SetFlag(ServiceOption option, Field source) => Set(option, source.IsTrue ? "true" : null, source);
 
     public void SetSeconds(ServiceOption option, Field source) =>

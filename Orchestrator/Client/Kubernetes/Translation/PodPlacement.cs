@@ -2,7 +2,7 @@ using Orchestrator.Client.Kubernetes.Schema;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The constraints, affinities and spread preferences of a workload.</summary>
+/// <summary>A workload's constraints, spreading and affinities: <c>~</c> is soft, <c>@</c> the topology key.</summary>
 internal static class PodPlacement
 {
     private const string Required = "requiredDuringSchedulingIgnoredDuringExecution";

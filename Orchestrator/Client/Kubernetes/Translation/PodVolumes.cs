@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The volumes of one pod, as mounts and files of its containers.</summary>
+/// <summary>The volumes of one pod, as mounts, secrets and configs. An emptyDir becomes a "scratch" volume.</summary>
 internal sealed class PodVolumes
 {
     private const uint DirectoryMode = 0b111_101_101;

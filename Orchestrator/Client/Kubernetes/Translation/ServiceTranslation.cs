@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <param name="Target">null if the selected workloads have no port of the target's name</param>
 internal sealed record ServicePort(Field Field, string? Name, string Protocol, uint Port, uint? Target);
 
-/// <summary>A Service: the workloads that it selects, its ports, and its service name.</summary>
+/// <summary>A Service: its workloads, its ports, and its "service name", swarmnet's counterpart of a Service.</summary>
 internal sealed class ServiceTranslation
 {
     private const int MaxNameLength = 63;

@@ -159,7 +159,7 @@ internal sealed class VolumeClaims
         if (_set.Find(Kind, name.Text) is not { } claim)
             return OfAppliedClaim(name, workload);
         _mounted.Add(claim);
-        _ = claim.Spec["accessModes"];
+        _ = claim.Spec["accessModes"]; // reading a field marks it as translated
         if (_bound[claim] is not { } volume)
         {
             workload.IsBound = true;
@@ -173,7 +173,8 @@ internal sealed class VolumeClaims
         if (spec["nfs"].Exists)
             return Nfs(spec["nfs"], spec["mountOptions"].Texts);
         if (spec["hostPath"].Exists || spec["local"].Exists)
-            return spec["local"].Exists ? Bind(spec["local"], creates: false) : Bind(spec["hostPath"], creates: true);
+            return spec["local"].Exists ? Bind(spec["local"], creates: false)
+                : Bind(spec["hostPath"], creates: true);
         spec.Error("set hostPath, local or nfs");
         return null;
     }

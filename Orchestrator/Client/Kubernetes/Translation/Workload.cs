@@ -63,7 +63,7 @@ internal sealed class Workload
     /// <summary>The names of the PersistentVolumeClaims whose named volume all replicas share.</summary>
     public HashSet<string> SharedClaims { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The workload has named volumes, which bind it to a node.</summary>
+    /// <summary>Named volumes are local, so they pin the workload's pods to their nodes.</summary>
     public bool IsBound { get; set; }
 
     /// <summary>A new task must not run beside the one that it replaces.</summary>

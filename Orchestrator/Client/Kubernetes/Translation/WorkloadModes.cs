@@ -65,8 +65,8 @@ internal static class WorkloadModes
             options.Set(IdentityOptions.Ordered, "true", spec);
         if (workload.IsBound)
             return;
-        // Only a fenced pod (stopped by its node on disconnect) is known to have stopped. The reschedule option also
-        // distinguishes requested fencing from implied fencing.
+        // No ordinal may run twice, so only an exclusive pod is replaced: its node stops (fences) it on disconnect.
+        // The option is always set, which distinguishes requested fencing from the implied one of clients before 0.4.
         var isFenced = ServiceOptions.Exclusive.Read(workload.Source.Annotations.Map);
         options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
     }

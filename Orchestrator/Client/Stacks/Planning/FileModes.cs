@@ -3,7 +3,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Parses octal file modes.</summary>
 internal static class FileModes
 {
     public const uint ReadableByAll = 0b100_100_100;

@@ -170,7 +170,6 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             Warning(key, $"has no effect: {advice}");
     }
 
-    /// <summary>Reports every key that was not read as unknown.</summary>
     public void Close()
     {
         foreach (var entry in map.Entries)

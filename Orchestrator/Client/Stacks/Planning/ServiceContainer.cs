@@ -4,7 +4,6 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Builds the container spec of a Compose service.</summary>
 internal static class ServiceContainer
 {
     private const string Latest = "latest";

@@ -132,7 +132,7 @@ internal sealed class ServiceDeployment(Section service)
         };
     }
 
-    /// <summary>Call last: reports the keys that were not read as unknown.</summary>
+    /// <summary>Call last, because every key that was not read counts as unknown.</summary>
     public void Close() => _deploy.Close();
 
     private static List<PlacementPreferenceDto>? Preferences(Section placement)

@@ -64,7 +64,6 @@ internal static class ServicePlanner
     private static IReadOnlyList<T>? References<T>(ImmutableArray<NamedFile> files, Func<NamedFile, T> describe) =>
         files.IsEmpty ? null : [.. files.Select(describe)];
 
-    /// <summary>Maps Compose's <c>pull_policy</c> to the pull policy label.</summary>
     private static IEnumerable<KeyValuePair<string, string>> Pull(Section service, bool builds)
     {
         var policy = service.Text("pull_policy");

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Turns the services that have <c>x-swarmnet-pod</c> into init containers and sidecars.</summary>
+/// <summary>Turns services with <c>x-swarmnet-pod</c> (members) into containers in their owner's tasks.</summary>
 internal static class ServicePod
 {
     public const string Key = "x-swarmnet-pod";

@@ -4,7 +4,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The key <c>pre_stop</c> of a service.</summary>
 internal static class ServicePreStop
 {
     private const string Key = "pre_stop";

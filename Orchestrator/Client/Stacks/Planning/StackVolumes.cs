@@ -79,7 +79,7 @@ internal sealed class StackVolumes
         return planned;
     }
 
-    /// <summary>A scratch volume belongs to one task, so it needs neither the stack's prefix nor its labels.</summary>
+    /// <summary>Like an emptyDir, it belongs to one task, so it needs neither the stack's prefix nor labels.</summary>
     private static StackVolume Scratch(string key, Section volume)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);

@@ -21,7 +21,6 @@ internal static class ShortForms
     public static YamlValue Build(YamlValue value) =>
         value is YamlText ? new YamlMap([new YamlEntry("context", value.Location, value)], value.Location) : value;
 
-    /// <summary>Wraps a single value in a list.</summary>
     public static YamlList List(YamlValue value) => value switch
     {
         YamlList list => list,

@@ -41,7 +41,8 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
         var peak = float.NaN;
         for (var step = (int)from; step <= last; step++)
             peak = float.MaxNumber(peak, values[step]);
-        // A step's mean between those of its neighbours may hide a jump. It then shows how early in the step that is.
+        // Values are means. If the load jumps within the last step, the nearer its mean is to the next step's, the
+        // earlier the jump. The higher load counts if the jump precedes the end of the period.
         var (before, after) = (values[last - 1], values[last + 1]);
         if (after > before && until - last >= (after - values[last]) / (after - before))
             peak = float.MaxNumber(peak, after);

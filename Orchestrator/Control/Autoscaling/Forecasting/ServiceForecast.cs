@@ -34,7 +34,7 @@ public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
         ]);
     }
 
-    /// <returns>0 if no forecast is in use</returns>
+    /// <returns>the minimum replica count that the forecasts require; 0 if none is in use</returns>
     public int FloorAt(DateTimeOffset now, AutoscalePolicy policy, ServiceSpec spec, int current)
     {
         var floor = 0;
