@@ -6,6 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Derives the proxy's view of a service from its options. Pure.</summary>
+/// <remarks>A scope is a host and path with its own options. A hold queues requests until a task is ready.</remarks>
 public static class HttpServices
 {
     /// <returns>null if no proxy sends requests to the service</returns>

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Gateway;
 /// <summary>Keeps a manually set maintenance page through deployments and their rollbacks. Pure.</summary>
 public static class MaintenancePages
 {
-    /// <summary>The scopes with a page; empty text for the whole service.</summary>
+    /// <summary>The scopes (a host and path each) that have a page. An empty scope is the whole service.</summary>
     public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Scoped.Of(spec).Where(IsPage)
         .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
 

@@ -70,7 +70,7 @@ public static class RouteTakeovers
         }
     }
 
-    /// <summary>A longer path or an exact host also takes requests from a service that keeps its own route.</summary>
+    /// <summary>Whether another service gets the route's requests now, even by a shorter path or a wildcard.</summary>
     private static bool IsServedByOther(
         StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servers, HttpRoute route, ServiceId owner)
     {
@@ -188,7 +188,7 @@ public static class RouteTakeovers
     private static IEnumerable<string> NamesOf(ServiceSpec spec) =>
         GatewayOptions.RoutesOf(spec).Select(GatewayOptions.NameOf);
 
-    /// <summary>Without the options of the mesh, if the service has that too.</summary>
+    /// <summary>The labels that configure the proxy, except those that the service mesh still needs.</summary>
     private static ImmutableSortedDictionary<string, string> OptionsOf(ServiceSpec spec) => StringMap.Empty.AddRange(
         spec.Labels.Where(label => HttpOptions.Ports.IsSet(spec)
             ? GatewayOptions.All.Any(option => option.Label == label.Key)

@@ -6,7 +6,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Chooses the <see cref="Assignment.Trial"/>: how long a new version must stay ready.</summary>
+/// <summary>
+/// Chooses the <see cref="Assignment.Trial"/>: how long a task of a new version must stay ready, like Kubernetes'
+/// minReadySeconds. A standby is an old task that keeps running meanwhile, as the proxies' fallback.
+/// </summary>
 public static class UpdateTrials
 {
     /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>

@@ -17,6 +17,7 @@ public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 }
 
 /// <summary>Which pushed images the cluster has and needs, according to the nodes' descriptions. Pure.</summary>
+/// <remarks>A pushed image was sent to the nodes without a registry. A copy is such an image on one node.</remarks>
 public static class ImageCatalog
 {
     private const string OlderNode = "the node runs an older version of swarmnet";
@@ -123,7 +124,8 @@ public static class ImageCatalog
     /// <inheritdoc cref="CurrentUses"/>
     public static IEnumerable<string> Current(StateSnapshot state) => CurrentUses(state).Select(use => use.Image);
 
-    /// <summary>A node for each current image that no available node has, if the cluster backup may have it.</summary>
+    /// <summary>The current images that no available node has, each with a node to restore it to.</summary>
+    /// <returns>empty unless the cluster has a backup policy, whose backup may have the images</returns>
     public static IEnumerable<(NodeId Node, string Image)> Lost(StateSnapshot state)
     {
         if (!state.All(StoredKinds.BackupPolicies).ContainsKey(BackupPolicy.KeyOf("", "")))

@@ -5,7 +5,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Control.Images;
 
-/// <summary>The nodes that may supply a <see cref="PeerImage"/>. Pure.</summary>
+/// <summary>The nodes that may supply a <see cref="PeerImage"/>: an image that a node cannot pull. Pure.</summary>
 /// <param name="Reason">the message to report if there are none</param>
 public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 {

@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>The runs of a job: when they begin, how they end, and how long they are kept. Pure.</summary>
+/// <summary>Starts, ends and expires a job's runs, like the Jobs of a CronJob. An open run is active. Pure.</summary>
 public static class JobRuns
 {
     /// <summary>A run that is overdue by more than this was missed: there was no leader at its time.</summary>

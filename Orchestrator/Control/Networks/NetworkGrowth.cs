@@ -9,7 +9,7 @@ public static class NetworkGrowth
     /// <summary>Below 100, so that nodes usually know a subnet before its first address is used.</summary>
     private const int ThresholdPercent = 75;
 
-    /// <summary>Doubles those of the networks that are short of addresses and can grow.</summary>
+    /// <summary>Adds a subnet to each nearly full network that can grow, to double its addresses.</summary>
     public static ImmutableArray<Change> Of(StateSnapshot state, IEnumerable<SwarmNetwork> networks)
     {
         var nearlyFull = networks.Where(network => IsAutomatic(network) && IsNearlyFull(state, network)).ToArray();

@@ -10,7 +10,8 @@ namespace Orchestrator.Control.Nodes;
 
 /// <summary>
 /// Decides whether a task can stay on its node. A fenced node has stopped its exclusive tasks after losing contact. A
-/// budget is a disruption budget. A sharer uses the network or volumes of another task, its owner.
+/// budget is a disruption budget. A sharer uses the network or volumes of another task, its owner. Only the tasks of
+/// global services and global jobs have a pinned node.
 /// </summary>
 public static class NodeFitness
 {
@@ -18,9 +19,7 @@ public static class NodeFitness
     public static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is not { IsDown: false };
 
-    /// <summary>
-    /// The task may still be running on an unreachable node that has not fenced it, so a replacement would overlap.
-    /// </summary>
+    /// <summary>An unreachable node has not fenced the task and may still run it beside a replacement.</summary>
     public static bool MayStillRun(StateSnapshot state, ServiceTask task)
     {
         if (PodIdentity.AwaitsNode(state, task))
@@ -62,8 +61,8 @@ public static class NodeFitness
     }
 
     /// <summary>
-    /// Whether a drain must not simply stop the task. Either it or a sharer restores a dump, or both of these apply to
-    /// the group: one has a budget or is among the <see cref="MemberServices"/>, and one is pinned by its data.
+    /// Whether a drain must not simply stop the task. Either it or a sharer restores a database dump, or one of them
+    /// has a budget or is a database cluster member, and one of them has data that keeps it on the node.
     /// </summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
@@ -123,9 +122,7 @@ public static class NodeFitness
         return eviction.IsGraceful && !plan.IsDue(deadline);
     }
 
-    /// <summary>
-    /// A global service's task stays on a drained node until the other tasks there have ended, since they may need it.
-    /// </summary>
+    /// <summary>A global task stays on a drained node until the other tasks, which may need it, have ended.</summary>
     public static bool LeavesLast(StateSnapshot state, ServiceTask task) =>
         IsGlobal(task) && task.Status.State == TaskState.Running && IsDrained(state, task) && !IsLost(state, task)
         && state.TasksOn(task.NodeId!.Value).Values

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Equal pending tasks of a queue that fit on no node, and so need capacity to be freed for them.</summary>
+/// <summary>Identical pending tasks that fit on no node, and so claim capacity from the fair-share queues.</summary>
 /// <param name="Since">when the oldest waiting task of their group began to wait</param>
 internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
 {

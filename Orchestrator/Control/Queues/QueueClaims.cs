@@ -136,6 +136,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         }
     }
 
+    /// <summary>Charges the task to its queue. The task stays pending with this status.</summary>
     private void Admit(Claimant claimant, int index, string status)
     {
         claimant.Queue.Admit(claimant.Demand, 1);

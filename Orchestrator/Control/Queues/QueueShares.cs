@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// The cluster's capacity and every queue's part of it. It reads the store's sums, and only the tasks of nodes that are
-/// down or drained.
+/// The cluster's capacity and every queue's part of it. Each namespace has one fair-share queue. This reads the store's
+/// sums of reservations, and only the tasks of nodes that are down or drained.
 /// </summary>
 public sealed class QueueShares
 {

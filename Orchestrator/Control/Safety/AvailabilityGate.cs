@@ -229,10 +229,10 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         var allowsOneStop = rule.Budget == BudgetRule.AtLeastOne;
         foreach (var budget in DisruptionBudget.Of(service.Spec))
         {
-            ServiceId[] members = [.. ByBudget[(service.Namespace, budget.Name)].Select(item => item.Id).Distinct()];
-            var allowed = budget.MaxUnavailableOf(members.Sum(member => ReplicasOf(member).Expected));
+            ServiceId[] covered = [.. ByBudget[(service.Namespace, budget.Name)].Select(item => item.Id).Distinct()];
+            var allowed = budget.MaxUnavailableOf(covered.Sum(id => ReplicasOf(id).Expected));
             yield return new(
-                members, allowed, allowsOneStop, $"disruption budget {budget.Name} allows {allowed} unavailable");
+                covered, allowed, allowsOneStop, $"disruption budget {budget.Name} allows {allowed} unavailable");
         }
         if (ServiceOptions.MaxUnavailable.Of(service.Spec) is { } max)
             yield return new(

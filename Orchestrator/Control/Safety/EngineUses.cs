@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Responds to an <see cref="EngineUseRequest"/>, on a manager's own socket and for workers. Pure.</summary>
+/// <summary>Reports which volumes and images of a node's engine are in use, and which volumes to mount. Pure.</summary>
 public static class EngineUses
 {
     /// <param name="state">includes all namespaces, because they share the engine</param>

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Finds the primary of a service from the reported results of its role probe. Pure.</summary>
+/// <summary>Finds the primary of a replicated database: the task that passes the service's role probe. Pure.</summary>
 public static class Primaries
 {
     /// <summary>

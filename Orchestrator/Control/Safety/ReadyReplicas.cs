@@ -49,7 +49,7 @@ internal sealed class ReadyReplicas
             _ready.Remove(task.SlotKey);
     }
 
-    /// <summary>A global service's task on an excluded node is unavailable until it has ended.</summary>
+    /// <summary>A global task (it has a pinned node) on an excluded node is unavailable until it has ended.</summary>
     private static bool IsLeavingNode(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
         && RollingUpdate.IsStopping(state, task);

@@ -23,8 +23,8 @@ internal sealed class Candidate
         Usage = usage;
         Capacity = Capacities.Of(node.Description, overcommit);
         TieBreaker = StableHash.Of(node.Id.Value);
-        Slots = SlotsIn(node.Spec.Labels, LabelNames.Slots) ?? SlotsIn(node.Description.EngineLabels, ClassicSlotsLabel)
-            ?? int.MaxValue;
+        Slots = SlotsIn(node.Spec.Labels, LabelNames.Slots)
+            ?? SlotsIn(node.Description.EngineLabels, ClassicSlotsLabel) ?? int.MaxValue;
         (IsDiskFull, IsUnderMemoryPressure) = (node.IsDiskFull, MemoryPressure.Of(node) is not null);
     }
 
@@ -50,12 +50,10 @@ internal sealed class Candidate
     /// <summary>Stable across runs.</summary>
     public ulong TieBreaker { get; }
 
-    /// <summary>The task limit for new placements. The node may already run more: see <see cref="SlotsOf"/>.</summary>
+    /// <summary>The limit for new placements. The node may already run more: see <see cref="SlotsOf"/>.</summary>
     public int Slots { get; }
 
-    /// <summary>
-    /// The task limit for evictions. Classic Swarm's label only blocks new tasks, as it did there; it may be stale.
-    /// </summary>
+    /// <summary>The limit for evictions. Classic Swarm's label may be stale, and only blocks new tasks.</summary>
     public static int SlotsOf(Node node) => SlotsIn(node.Spec.Labels, LabelNames.Slots) ?? int.MaxValue;
 
     /// <summary>Null (no limit) if the label is missing or invalid.</summary>

@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Scheduling;
 /// <remarks>
 /// Snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodePool"/> reads the
 /// <see cref="Journal"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts the
-/// indexes and requires a new table.
+/// indexes and requires a new table. A <see cref="NodeUsage"/> is reserved; a <see cref="UsageSnapshot"/> is measured.
 /// </remarks>
 internal sealed class CandidateTable
 {

@@ -16,7 +16,7 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
 
     public GroupDependencies DependenciesOf(SchedulingRequest request) => SharedTasks.Of(request, state, table, Placed);
 
-    /// <summary>The nodes of the other <see cref="MemberServices"/>; a node is listed once per member on it.</summary>
+    /// <summary>The nodes of the other services of its database cluster, each listed once per service on it.</summary>
     public IEnumerable<Candidate> NodesOfMembers(SchedulingRequest request)
     {
         if (!request.Spec.Template.HasMounts() || state.Service(request.Service) is not { } service)

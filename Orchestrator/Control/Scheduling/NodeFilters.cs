@@ -272,7 +272,8 @@ internal static class NodeFilters
         group.Request.MaxReplicasPerNode == 0
         || (ulong)group.TasksOn(candidate) < group.Request.MaxReplicasPerNode;
 
-    private static bool HasSlot(GroupNodes group, Candidate candidate) => candidate.Usage.Tasks < candidate.Slots;
+    private static bool HasSlot(GroupNodes group, Candidate candidate) =>
+        candidate.Usage.Tasks < candidate.Slots;
 
     private static ImmutableArray<NodeFilter> Of(FilterScope scope) => [.. All.Where(filter => filter.Scope == scope)];
 

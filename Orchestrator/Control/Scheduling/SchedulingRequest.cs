@@ -165,7 +165,7 @@ public sealed class SchedulingRequest
         return UsesNetworks ? ["own"] : [];
     }
 
-    /// <summary>One line per agent feature that the spec uses.</summary>
+    /// <summary>One line per agent feature that the spec uses. <c>Teams</c> is the support for namespaces.</summary>
     private AgentAbilities AbilitiesFor(ServiceSpec spec, StateSnapshot state) =>
         (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentAbilities.Teams : 0)
         | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)

@@ -171,9 +171,7 @@ internal sealed class SchedulingRun(
 
     private static bool IsWaivedOnReturn(NodeFilter filter) => filter.Name is "ready" or "disk";
 
-    /// <summary>
-    /// Whether to wait for the slot's last node: it has only missed a heartbeat, or the task's predecessor blocks it.
-    /// </summary>
+    /// <summary>The slot's last node has only missed a heartbeat, or only the predecessor blocks it.</summary>
     private bool IsFreeSoon(Candidate node, ServiceTask task, GroupNodes group)
     {
         if (Volumes.LastRunOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)

@@ -4,6 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>The filters for a service's security context, service account and restrictions.</summary>
+/// <remarks><see cref="AgentAbilities.Teams"/> is an agent's support for namespaces and security contexts.</remarks>
 public static class SecurityFilters
 {
     internal static NodeFilter ProcessRuntime { get; } = new(

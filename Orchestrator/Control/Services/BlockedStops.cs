@@ -22,11 +22,13 @@ public sealed class BlockedStops(StateSnapshot state)
         if (!isUpdated && unmet is null && task.Eviction is not { IsGraceful: true })
             return null;
         var gate = GateOf(service);
+        // A drain has the strictest rules, so a task that passes them passes those of the other causes.
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
         if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtected(state, task))
             return reason;
         var (progress, successors) = RolloutOf(service);
+        // Otherwise the task waits for its successor, not for the gate.
         var mustStopFirst = progress.StopsFirst(task)
             || (successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsRefused(next));
         if (task.PinnedNode is not null && GlobalTasks.ExclusionOf(state, task, service.Spec) is not null)

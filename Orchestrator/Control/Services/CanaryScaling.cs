@@ -14,6 +14,7 @@ internal static class CanaryScaling
     /// <param name="replicas">at least 1</param>
     public static HashSet<int> Surplus(Service service, IEnumerable<ServiceTask> tasks, int replicas)
     {
+        // The slots to keep come first. Sorts are stable, so each later sort takes precedence over the earlier ones.
         var slots = tasks.GroupBy(task => task.Slot).Reverse()
             .OrderByDescending(slot => slot.Any(task => task.Status.IsServing)).ToList();
         if (!CanarySplit.IsCanaryStage(service))

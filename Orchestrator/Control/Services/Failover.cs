@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then the task is on
-/// standby: still desired to run in the store, and ignored by the other steps. If the node returns first, the slot
+/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then the task is set
+/// aside: still desired to run in the store, and ignored by the other steps. If the node returns first, the slot
 /// has two tasks and <see cref="Scaling.StopDuplicates"/> keeps the running one.
 /// </summary>
 internal static class Failover

@@ -5,21 +5,22 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Services;
 
 /// <summary>What a <see cref="LeavingSlot"/> needs next.</summary>
+/// <remarks>A successor is prepared once it has reached Docker's task state Ready, and only has to start.</remarks>
 internal enum SlotPhase
 {
     /// <summary>Another step handles the task: it has ended, or is a global service's task on a drained node.</summary>
     Elsewhere,
 
-    /// <summary>No other node can run the task, so it stops without a prepared successor.</summary>
+    /// <summary>The task must leave its node, and no other can run it. It stops without awaiting a successor.</summary>
     Stranded,
 
-    /// <summary>The task is the primary, and a standby has yet to be replaced.</summary>
+    /// <summary>The task is a database's primary, which goes last, and a standby has yet to be replaced.</summary>
     AwaitsStandbys,
 
-    /// <summary>The successor can be placed only when the old task has released its resources.</summary>
+    /// <summary>The successor can be placed only after the old task has freed its ports or reservations.</summary>
     BlocksSuccessor,
 
-    /// <summary>The old task stops once its successor runs or, with stop-first, is prepared.</summary>
+    /// <summary>A successor exists. The old task stops once that one runs or, with stop-first, is prepared.</summary>
     HandsOver,
 
     /// <summary>
@@ -27,7 +28,7 @@ internal enum SlotPhase
     /// </summary>
     Suspended,
 
-    /// <summary>The task is outdated and does not run, so replacing it at once costs nothing.</summary>
+    /// <summary>The task is outdated and does not run, so it is replaced at once, whatever the parallelism.</summary>
     Idle,
 
     /// <summary>The task needs a successor, and runs without being ready.</summary>
@@ -38,7 +39,7 @@ internal enum SlotPhase
 }
 
 /// <summary>A task that a <see cref="RollingUpdate"/> must replace, and its successor if one exists.</summary>
-/// <param name="Key">see <see cref="UpdateProgress.SlotOf"/></param>
+/// <param name="Key">pairs task and successor: their <c>SlotKey</c>, except for a canary beside an old task</param>
 internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Cause, ServiceTask? Successor)
 {
     public SlotPhase Phase { get; private init; }
@@ -61,13 +62,18 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
                let key = progress.SlotOf(old)
                select new LeavingSlot(key, old, progress.CauseOf(old)!.Value, successors.GetValueOrDefault(key)),
         ];
-        var order = new Lazy<PrimaryLast>(() => OrderOf(plan, progress, slots));
+        var primaryLast = new Lazy<PrimaryLast>(() => CreatePrimaryLast(plan, progress, slots));
         var hasCanaryLimit = progress.CanariesLeft != long.MaxValue;
         return Array.ConvertAll(
-            slots, slot => slot with { Phase = slot.FindPhase(plan, order, blocking, hasCanaryLimit) });
+            slots, slot => slot with { Phase = slot.FindPhase(plan, primaryLast, blocking, hasCanaryLimit) });
     }
 
-    private SlotPhase FindPhase(TaskPlan plan, Lazy<PrimaryLast> order, HashSet<TaskId> blocking, bool hasCanaryLimit)
+    /// <summary>
+    /// The first three checks forbid a handover, so they apply even if a successor exists. The last four decide whether
+    /// a successor is created. A suspended task may look idle or unready, so it comes first among those.
+    /// </summary>
+    private SlotPhase FindPhase(
+        TaskPlan plan, Lazy<PrimaryLast> primaryLast, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
         if (Old is { PinnedNode: not null, Eviction.IsDrain: true })
             return SlotPhase.Elsewhere;
@@ -75,14 +81,14 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             return SlotPhase.Stranded;
         // A task may become the primary while its successor is prepared. One that may start cannot be withdrawn.
         var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { IsReleased: true };
-        if (mayWait && order.Value.ReasonToWait([Old]) is not null)
+        if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
             return SlotPhase.AwaitsStandbys;
         if (Successor is not null)
             return blocking.Contains(Old.Id) ? SlotPhase.BlocksSuccessor : SlotPhase.HandsOver;
         if (Old.Suspension is not null)
             return SlotPhase.Suspended;
         if (Old.Status.State != TaskState.Running && Cause == StopCause.Update && !hasCanaryLimit)
-            return SlotPhase.Idle;
+            return SlotPhase.Idle; // not with canaries, whose limit this phase would bypass
         if (Old.Status.State.IsTerminal())
             return SlotPhase.Elsewhere;
         return Old.Status is { State: TaskState.Running, IsServing: false }
@@ -98,7 +104,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
         IsDrainedWithData(plan) || (Cause == StopCause.Constraints && !UnfitTasks.HasOtherNode(plan.State, Old));
 
     /// <summary>An update also waits until the new standbys are ready, so that one of them can take over.</summary>
-    private static PrimaryLast OrderOf(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    private static PrimaryLast CreatePrimaryLast(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
         var pending = slots.Where(slot => !slot.Old.Status.State.IsTerminal() && !HasFailedSuccessor(slot))
             .Select(slot => slot.Old.SlotKey).ToHashSet();

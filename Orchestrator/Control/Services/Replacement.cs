@@ -57,9 +57,7 @@ internal static class Replacement
             Replace(plan, progress, task, restart);
     }
 
-    /// <summary>
-    /// Creates tasks for empty slots. Each starts after its predecessor has stopped and released ports and volumes.
-    /// </summary>
+    /// <summary>Creates tasks for empty slots. Each starts once its predecessor has freed ports and volumes.</summary>
     public static void Fill(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong template)
     {
         var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())

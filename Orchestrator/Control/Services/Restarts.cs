@@ -61,9 +61,7 @@ public static class Restarts
     private static int ConsecutiveFailures(ServiceTask ended) =>
         RanStably(ended) ? 1 : (ended.Restart?.Failures ?? 0) + 1;
 
-    /// <summary>
-    /// Uses no attempt and adds no backoff. A minimum interval prevents a restart loop while a host shuts down.
-    /// </summary>
+    /// <summary>Uses no attempt and no backoff. A minimum interval prevents a loop while a host shuts down.</summary>
     private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
     {
         var isRepeated = end < (ended.RunningSince ?? end) + MinAfterSuccess;

@@ -12,6 +12,7 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Services;
 
 /// <summary>A service's revision history: adding revisions, pruning them, and rolling back.</summary>
+/// <remarks>The template revision is the one that up-to-date tasks have, like a current ReplicaSet.</remarks>
 public static class Revisions
 {
     public const string InProgress = "update in progress";
@@ -271,8 +272,7 @@ public static class Revisions
                 yield return Change.Require(file);
     }
 
-    /// <summary>Prefers the newest credentials, which may have replaced expired ones, over the previous ones.
-    /// Credentials are sent only to their own registry.</summary>
+    /// <summary>Prefers the newest credentials: older ones may have expired. Each goes only to its registry.</summary>
     public static string AuthFor(ServiceSpec spec, Service service) =>
         RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth) is { Length: > 0 } newest
             ? newest

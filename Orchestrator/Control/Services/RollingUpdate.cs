@@ -7,8 +7,8 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Replaces running tasks that have an outdated template or must move to another node. The update policy limits the
-/// concurrent slots. A slot briefly has two tasks, and the old one stops only when the new one is prepared, so a
-/// failed image pull stops no task.
+/// concurrent slots. A slot briefly has two tasks, and the old one stops only when its successor is prepared (has
+/// reached Docker's task state Ready), so a failed image pull stops no task. <see cref="SlotPhase"/> lists the cases.
 /// </summary>
 internal static class RollingUpdate
 {
@@ -184,9 +184,7 @@ internal static class RollingUpdate
     private static bool IsPrepared(ServiceTask successor) =>
         successor.Status.State is >= TaskState.Ready and <= TaskState.Running;
 
-    /// <summary>
-    /// The task should stop but has not yet. Tasks on lost nodes cannot report, so they count only if exclusive.
-    /// </summary>
+    /// <summary>The task should stop but has not. On a lost node, it counts only if it must not run twice.</summary>
     public static bool IsStopping(StateSnapshot state, ServiceTask task) =>
         task.Desired > TaskState.Complete
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running

@@ -67,9 +67,7 @@ public sealed class ServiceController : IController
     private IEnumerable<string> WaitingFor(ServiceId id, StateSnapshot now, StateSnapshot before) =>
         _index.WaitingFor(now.Service(id) ?? before.Service(id));
 
-    /// <summary>
-    /// A change of a node's state, availability or attributes may move its tasks, or add tasks of global services.
-    /// </summary>
+    /// <summary>A node's state, availability or attributes may move its tasks, or add global tasks.</summary>
     private IEnumerable<string> ServicesOn(NodeId id, StateSnapshot now, StateSnapshot before)
     {
         var (node, old) = (now.Node(id), before.Node(id));

@@ -4,8 +4,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// The leader's side of a trial with <see cref="Assignment.HasStandby"/>. The old tasks keep running as standbys until
-/// a node reports that a new task has passed its trial. They take over if the new version fails before that. Pure.
+/// The leader's side of a trial with <see cref="Assignment.HasStandby"/>. A trial is the time that a new task must stay
+/// ready, like Kubernetes' minReadySeconds. The old tasks keep running as standbys until a node reports that a new task
+/// has passed its trial. They take over if the new version fails before that. Pure.
 /// </summary>
 public sealed class StandbyTrial
 {

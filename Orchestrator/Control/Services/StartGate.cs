@@ -7,8 +7,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Holds back a service's prepared tasks until its dependencies are ready. Applies to the first start and to every
-/// task of a job. A service that has run before restarts even if a dependency is unavailable.
+/// Keeps a service's tasks from starting until its dependencies are ready, like Compose's depends_on. Applies to the
+/// first start and to every task of a job. A service that has run before restarts even if a dependency is unavailable.
+/// A one-shot is a service that runs to completion, such as a migration. A hook is a Helm hook.
 /// </summary>
 public static class StartGate
 {

@@ -8,7 +8,8 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier ones.
+/// A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier ones. A
+/// prepared task has the desired state Ready: its node gets it ready to run, but does not start it.
 /// </summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
@@ -55,7 +56,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>A copy: a step may change the plan while it reads.</summary>
     public ImmutableArray<ServiceTask> Tasks => _copy ??= [.. _tasks.Values];
 
-    /// <summary>The tasks that are desired to run and not on standby.</summary>
+    /// <summary>The tasks that are desired to run, except those that <see cref="Failover"/> has set aside.</summary>
     public ImmutableArray<ServiceTask> Active =>
         _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsOnStandby(task))];
 

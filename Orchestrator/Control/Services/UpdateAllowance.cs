@@ -19,6 +19,7 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
         return new(progress.Parallelism - underWay - suspended, Stalled(plan, progress, slots), progress.CanariesLeft);
     }
 
+    /// <summary>An idle task is outdated and does not run, so replacing it needs no allowance.</summary>
     public bool Covers(LeavingSlot slot)
     {
         if (slot.Phase == SlotPhase.Idle)

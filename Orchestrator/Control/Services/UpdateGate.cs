@@ -37,6 +37,7 @@ public static class UpdateGate
                 .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
 
+    /// <summary>A one-shot is a service that runs to completion, such as a migration.</summary>
     private static string? AwaitedOneShot(StateSnapshot state, Service service) =>
         service.UpdateStatus is { IsInProgress: true } ? OneShots.AwaitedBy(state, service) : null;
 

@@ -21,7 +21,7 @@ internal sealed class UpdateProgress
 
     /// <summary>
     /// How long a task of a new template must run before other slots follow, so that a version that crashes on start
-    /// replaces only a few tasks.
+    /// replaces only a few tasks. A <see cref="StandbyTrial"/>, in which the old tasks keep running, takes its place.
     /// </summary>
     private static readonly TimeSpan Trial = TimeSpan.FromSeconds(1);
 
@@ -208,8 +208,9 @@ internal sealed class UpdateProgress
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
     /// <summary>
-    /// The template for a task's replacement, or for a new slot. While an update is paused, new slots and slots whose
-    /// new task has failed get the previous template. Other slots keep theirs.
+    /// The template revision for a task's replacement, or for a new slot (null). Jobs and the strategy OnDelete come
+    /// first: they have no rolling update. An update that waits, is paused or has canaries must not spread, so new
+    /// slots get the previous template and other slots keep theirs. In a pause, failed slots get the previous one too.
     /// </summary>
     public ulong TemplateFor(ServiceTask? replaced) => _status switch
     {
@@ -331,9 +332,7 @@ internal sealed class UpdateProgress
         return null;
     }
 
-    /// <summary>
-    /// The new task finds no node, and the old task in its slot has ended. Only failing the update restores that task.
-    /// </summary>
+    /// <summary>The new task finds no node, and its predecessor has ended. Only a failed update restores it.</summary>
     private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsRefused(task) && _upToDate.Includes(task)
         && task.Restart is { } restart && _plan.Find(restart.Replaces) is { RunningSince: not null } old
         && old.Status.State.IsTerminal() && !_upToDate.Includes(old);

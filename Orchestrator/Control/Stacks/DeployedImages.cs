@@ -3,6 +3,7 @@ namespace Orchestrator.Control.Stacks;
 /// <summary>Records in a stack revision the images that a later deployment without a build reuses. Pure.</summary>
 public static class DeployedImages
 {
+    /// <summary>If a rollback has skipped a one-shot service, such as a migration, its earlier image counts.</summary>
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 

@@ -7,7 +7,8 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>
 /// The state machine of a stack's <see cref="Deployment"/>: Running, then Pruning and Succeeded, or Failed, or
-/// Superseded by a newer one. An external revision records changes by other commands. Pure.
+/// Superseded by a newer one. An external revision records changes by other commands. A revision is open while a client
+/// is still sending its changes, and closed afterwards. Pure.
 /// </summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 public static class DeploymentLifecycle

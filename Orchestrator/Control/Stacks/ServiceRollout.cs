@@ -71,6 +71,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
+    /// <summary>How long a task must run to count as stable. An update has applied the monitor period itself.</summary>
     private TimeSpan TrialTime =>
         (IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null)
         && service.UpdateStatus is null && Monitor > StableTime

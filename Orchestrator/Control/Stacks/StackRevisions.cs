@@ -99,9 +99,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
     }
 
-    /// <summary>
-    /// Opens a revision for a client that sends its changes one by one. A repeated command continues it.
-    /// </summary>
+    /// <summary>Opens a revision for a client that sends changes one by one. A repeated command continues it.</summary>
     /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Begin(StackRevision request)
     {
@@ -163,7 +161,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         && (revision is not { RollbackTo: null, Deployment: { } deployment } || !revision.Services
             .ExceptBy(deployment.Services, rev => rev.Spec.Name).Any(rev => IsUnproven(rev.Spec, revision.Number)));
 
-    /// <summary>A rollback keeps the one-shots of a failed revision, so they do not count.</summary>
+    /// <summary>Services that run to completion do not count: a rollback keeps those of a failed revision.</summary>
     private bool IsUnproven(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
         && All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(spec.Name) == true)
             is { HasSucceeded: false } requester

@@ -27,7 +27,7 @@ public static class FormatRules
     public static Node ToStore(Node node, int level) =>
         level < Formats.Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
 
-    // Each rule below tests the newest format first.
+    // Each rule below tests the newest format first. A format is named after a feature or version that introduced it.
 
     internal static int OfCluster(Cluster cluster) => cluster switch
     {

@@ -22,8 +22,8 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     internal CanarySample Total { get; init; }
 
     /// <summary>
-    /// The part of the total since the canary's last success. A canary that breaks late is ejected, and its few trial
-    /// requests would disappear in the total.
+    /// The part of the total since the canary's last success. A canary that breaks late is ejected from load balancing,
+    /// and the few requests that still test it would disappear in the total.
     /// </summary>
     internal CanarySample SinceSuccess { get; init; }
 

@@ -13,7 +13,7 @@ internal enum LocalDataKind
     /// <summary>Data that the cluster does not track. A replacement may start elsewhere without it.</summary>
     Unbound,
 
-    /// <summary>A local volume, or a project path that is bound to the node, even a read-only one.</summary>
+    /// <summary>A local volume, or a relative bind mount that pins the task to the node, even if read-only.</summary>
     Bound,
 }
 

@@ -6,9 +6,10 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Binds the project paths (relative bind mounts) of one deployment to nodes. The node of a service's paths is its
-/// home. Services that share data form a group. Each keeps its stored home if it can; otherwise it joins the first
-/// allowed node that has its data or its group's, or else gets a new home. Pure; use one instance per decision.
+/// Binds the project paths (relative bind mounts) of one deployment to nodes, which pins their services there like node
+/// affinity. That node is the service's home, stored in its row (<see cref="PlacementRecord"/>). A user is a service.
+/// Services that share data form a group. Each keeps its stored home if it can; otherwise it joins the first allowed
+/// node that has its data or its group's, or else gets a new home. Pure; use one instance per decision.
 /// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 /// <param name="origin">the node that has the project folder, or is most likely to</param>

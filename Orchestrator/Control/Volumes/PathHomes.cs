@@ -4,8 +4,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// A service's <see cref="PathHome"/> is the node that has the files of its relative bind mounts. Finds these nodes,
-/// and updates them from task statuses. Pure.
+/// A service's <see cref="PathHome"/> is the node that has the files of its relative bind mounts. The paths are bound
+/// to that node, so the tasks must run there. Finds the homes, and updates them from task statuses. Each is stored in
+/// the service's <see cref="PlacementRecord"/> (a row). Pure.
 /// </summary>
 public static class PathHomes
 {

@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Decides <c>volume reset</c> for a host path and all paths below it. A home is the node they are bound to.
-/// Pure: each method returns the changed records.
+/// Decides <c>volume reset</c> for a host path and all paths below it. Binding a path pins the services that mount it
+/// to one node, their home. Pure: each method returns the changed rows, one for each service.
 /// </summary>
 /// <param name="state">the view of the namespace</param>
 /// <param name="path">normalized</param>

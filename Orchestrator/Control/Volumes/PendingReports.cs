@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>
 /// After a cluster restore, a node may have a copy of a volume that the state lacks. Writes to an older or a new, empty
 /// copy would diverge from it, so tasks with volumes wait until every node has reported its volumes or is removed.
-/// Pure; one instance for each decision.
+/// A copy's generation is the time when it last became current or stale. Pure; one instance for each decision.
 /// </summary>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {

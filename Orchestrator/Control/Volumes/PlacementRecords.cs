@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Maintains the <see cref="PlacementRecord"/> rows, and bounds their size and number. Pure.</summary>
+/// <summary>Records each slot's last node, in one row per service. Bounds the rows' size and number. Pure.</summary>
 public static class PlacementRecords
 {
     /// <summary>Higher slots rely on the task history.</summary>

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Stops the tasks whose volume a backup, restore or move has reserved (a hold). The stop is a lease, so the node can
-/// resume the tasks without a manager. Pure.
+/// resume the tasks without a manager. A copy is a volume on one node; its users are the tasks that mount it. Pure.
 /// </summary>
 public static class Suspensions
 {

@@ -5,7 +5,8 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Records the removal of a volume name for nodes that may have copies that a restored state lacks.
-/// <see cref="VolumeRecovery"/> removes those copies when their node reports them. Pure.
+/// <see cref="VolumeRecovery"/> removes those copies when their node reports them. A copy is the volume on one node.
+/// Generations are timestamps that order the copies and removals of a name. Pure.
 /// </summary>
 internal static class Tombstones
 {

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Creates the rows for volumes that were in use before the cluster tracked them. Pure.</summary>
+/// <summary>Records the volumes that were used before the cluster tracked them, as one copy per node. Pure.</summary>
 public static class VolumeAdoption
 {
     /// <summary>Each slot keeps the volume on the node where it ran last. Those on earlier nodes are stale.</summary>

@@ -6,8 +6,9 @@ namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>Finds the nodes that have a task's data, and binds its volumes, within one scheduling run.</summary>
 /// <remarks>
-/// A copy is a named volume on one node. A home is the node that has a service's bind mount paths. A hold reserves a
-/// copy for a backup, restore or move. A sharer is a task that uses another task's network or volumes.
+/// A copy is a named volume on one node, stored as a row. Binding assigns a task a copy, like a local PersistentVolume.
+/// A home is the node that has a service's bind mount paths. A hold reserves a copy for a backup, restore or move. A
+/// sharer is a task that uses another task's network or volumes.
 /// </remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
@@ -199,8 +200,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
     }
 
-    /// <summary>After a cluster restore, a task may be placed again although a copy was already created for it.
-    /// </summary>
+    /// <summary>After a cluster restore, a task may be placed again although it already got a copy.</summary>
     private Volume NewRow(ServiceTask task, string name, Node node)
     {
         var row = _draft.New(name, node, task.Key);
@@ -217,7 +217,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             ? stale with
             {
                 IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
-                // Its data is outdated, so it starts a new lineage.
+                // Its data is outdated, so it gets a new lineage, which identifies one history of a volume's data.
                 Origin = state.Level < Formats.Pods ? "" : NewRow(task, name, node).Id,
             }
             : NewCopy(task, name, node);

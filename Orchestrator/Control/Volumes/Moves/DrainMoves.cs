@@ -5,6 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
+/// <remarks>A copy is a volume on one node. A database's primary moves after its standbys (other replicas).</remarks>
 public static class DrainMoves
 {
     /// <summary>The number of target nodes tried for one volume in one drain.</summary>
