@@ -36,16 +36,16 @@ public sealed partial class Agent : IDisposable
     private readonly Worker _worker;
     private readonly AgentStateFile _file;
     private readonly ManagerRoster _roster;
-    private readonly Fence _fence;
+    private readonly Fence _fence; // stops at-most-once (exclusive) tasks when the lease from the leader expires
     private readonly SessionStatus _status = new();
     private readonly SessionLoop _sessions;
     private readonly CertificateRenewal _renewal;
     private readonly TrustReconciler _trust;
     private readonly EngineNetworkReconciler _engineNetworks;
-    private readonly GuestLoops _guests;
+    private readonly GuestLoops _guests; // standalone containers on cluster networks
     private readonly VolumeAgent _volumes;
     private readonly ImageAgent _images;
-    private readonly ImageGuard _imageGuard;
+    private readonly ImageGuard _imageGuard; // protects needed images that are in no registry from a prune
     private readonly TaskMeter _meter;
     private readonly UsageSampler _usage;
     private readonly StreamServer _streams;
@@ -75,7 +75,7 @@ public sealed partial class Agent : IDisposable
         {
             CloneCheck = _status.CloneCheck,
         };
-        _calls.Seeds.Tasks = runners.Records;
+        _calls.Seeds.Tasks = runners.Records; // seeds are uploaded files that are written into volumes
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
         _logSinks = LogSink.Loops(context, runners.Records);

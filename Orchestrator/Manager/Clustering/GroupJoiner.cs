@@ -90,7 +90,7 @@ internal sealed partial class GroupJoiner(
     private static bool HasOtherLeader(MemberStatus status, Member? leader) =>
         status.LeaderMember is { } current && current != leader;
 
-    /// <summary>A new leader cancels the request, which may be waiting for addresses that no longer exist.</summary>
+    /// <summary>Repeats the join. A new leader cancels it, as it may wait for addresses that no longer exist.</summary>
     private async Task<bool> IsRemovedByLeaderAsync(Member? leader, CancellationToken ct)
     {
         using var outdated = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -116,6 +116,7 @@ internal sealed partial class GroupJoiner(
         }
     }
 
+    /// <returns>true if the leader responds that this member was removed</returns>
     private async Task<bool> IsRefusedAsync(CancellationToken ct)
     {
         try

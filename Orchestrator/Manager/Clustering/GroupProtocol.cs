@@ -31,7 +31,7 @@ public sealed record RaftJoinRequest
     /// <summary>Chosen at random each time a host becomes a manager; never 0.</summary>
     [Key(0)] public ulong MemberId { get; init; }
 
-    /// <summary>The incarnation of the group in which the member's log began.</summary>
+    /// <summary>The ID of the group in which the member's log began. A forced recovery creates a new ID.</summary>
     [Key(1)] public ulong Incarnation { get; init; }
 
     /// <summary>The advertised address, <c>ip:port</c>. The member must already be listening on it.</summary>

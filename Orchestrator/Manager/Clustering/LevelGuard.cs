@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Clustering;
 
 /// <summary>
-/// Rejects proposals whose format is above the cluster's level, in case a caller did not check. An older manager would
-/// stop at such an entry, which could cause a loss of quorum.
+/// Rejects proposals above the cluster's level (the log format that all managers can read), in case a caller did not
+/// check. An older manager would stop at such an entry, which could cause a loss of quorum.
 /// </summary>
 internal sealed class LevelGuard(StateStore store, IProposer proposer) : IProposer
 {

@@ -25,6 +25,7 @@ internal static class ManagerDecider
     public static ManagerStep? Next(ManagerView view)
     {
         var undesired = view.Membership.Members.Where(member => !view.IsDesired(member)).ToArray();
+        // Steps that cost no fault tolerance come first. Then reachable voters are removed, the leader last.
         if (Replaced(view) is { } old)
             return new ManagerStep.Remove(old, "its node has rejoined as another member");
         if (Removable(view, undesired.Where(member => !member.Votes || !view.IsReachable(member))) is { } idle)

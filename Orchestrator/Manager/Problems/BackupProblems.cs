@@ -22,7 +22,8 @@ internal static class BackupProblems
     /// <param name="runs">the runs of one volume, oldest first</param>
     private static Problem? OfRestore(BackupRun[] runs, DateTimeOffset now)
     {
-        // A restore that fails during its preparation was only rejected, so it does not count.
+        // A successful restore resolves earlier failures, as does a backup in which the user accepts the current data.
+        // One that fails in its preparation was only rejected. Of volumes restored together, only the first counts.
         var unresolved = runs.Reverse()
             .TakeWhile(run => run.Phase != BackupPhase.Succeeded || !(run.IsRestore || run.AcceptsData))
             .Where(run => run is { IsFirst: true, FailedIn: > BackupPhase.Preparing }).ToList();

@@ -86,20 +86,22 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>Classifies a task that does not serve: false if it is still starting, or was meant to stop.</summary>
     private bool IsStuck(ServiceTask task)
     {
+        // A final exit with code 0 is a problem only for a server.
         if (task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task))
             return state.Service(task.ServiceId) is { } server
                 && (GatewayOptions.Domains.IsSet(server.Spec) || !server.IngressPorts.IsEmpty);
         if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
+        // A volume operation excuses the waits below, but not the failures above.
         if (WaitsForVolumeOperation(task))
             return false;
         if (state.IsUnplaced(task) && task.Status.Error.Length > 0)
             return true;
         if (task.Restart is { } restart && state.Task(restart.Replaces) is { Status.State: TaskState.Complete })
-            return true;
+            return true; // the program exits with code 0, and is restarted
         var isResuming = task.Status is { IsRestarting: true, Suspension: not null };
         if (task.Status.State == TaskState.Running && !isResuming)
-            return true;
+            return true; // it has started, but does not serve
         var age = now - (isResuming ? task.Meta.UpdatedAt : task.Meta.CreatedAt);
         return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit);
     }

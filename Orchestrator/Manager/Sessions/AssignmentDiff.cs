@@ -12,7 +12,8 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
 /// The tasks as last sent to a node's agent. A task's spec never changes and its status comes from the agent, so only
-/// the desired state, the suspension and the port detection can differ. The stop grace period is sent with them.
+/// the desired state, the suspension (a stop of its containers for a volume operation) and the detection of its
+/// listening ports can differ. The stop grace period is sent with them.
 /// </summary>
 /// <param name="Held">the tasks whose stop is delayed: they were sent as running, whatever their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
@@ -27,8 +28,8 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> He
 }
 
 /// <summary>A task's assignment is sent again when this changes.</summary>
-/// <param name="TrialRevision">the service's revision while a new task is on trial (kept from traffic until it proves
-/// stable), so that a corrected port reaches the task; otherwise 0</param>
+/// <param name="TrialRevision">the service's revision while a new task is on trial (like minReadySeconds in
+/// Kubernetes), so that a corrected port reaches the task; otherwise 0</param>
 internal readonly record struct PortWatch(PortDetection Mode, ulong TrialRevision)
 {
     public static ulong TrialRevisionOf(Service? service, ulong template) =>
@@ -56,7 +57,8 @@ internal static class AssignmentDiff
 {
     /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
     /// <param name="isHeld">whether a task must keep running for now, regardless of its desired state</param>
-    /// <param name="lacksTeams">true for an agent of version 0.2 or earlier, like the other two flags</param>
+    /// <param name="lacksTeams">the agent supports neither namespaces nor the whole security context; true for version
+    /// 0.2 or earlier, like the other two flags</param>
     public static AssignmentDelta Between(
         AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool lacksTeams = false,
         bool lacksPods = false, bool lacksDrivers = false)

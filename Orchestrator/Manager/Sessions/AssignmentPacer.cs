@@ -4,9 +4,7 @@ namespace Orchestrator.Manager.Sessions;
 /// Batches new tasks while a large cluster grows for a long time. Tasks are spread over the nodes, so each would
 /// otherwise need its own assignment, status report and receipt, which cost more than placing and storing it.
 /// </summary>
-/// <remarks>
-/// This limits messages, not tasks: a session that is woken for any reason sends all its pending assignments.
-/// </remarks>
+/// <remarks>This limits messages, not tasks: a session woken for any reason sends all pending assignments.</remarks>
 internal sealed class AssignmentPacer(TimeProvider time)
 {
     /// <summary>Messages sent without delay: enough for a task on every node of a very large cluster.</summary>

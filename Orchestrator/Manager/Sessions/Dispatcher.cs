@@ -50,6 +50,7 @@ public sealed class Dispatcher
 
     internal Admission Admission { get; }
 
+    /// <summary>The addresses of standalone containers (guests) on cluster networks.</summary>
     internal GuestAddresses Guests { get; }
 
     internal CloneGuard Clones { get; }
@@ -142,6 +143,7 @@ public sealed class Dispatcher
         }
     }
 
+    /// <summary>Builds the next route table, and delays (holds) the stops of tasks that lose their traffic.</summary>
     /// <param name="state">null if only time has passed</param>
     private RouteTable Publish(StateSnapshot? state)
     {
@@ -159,6 +161,7 @@ public sealed class Dispatcher
         }
     }
 
+    /// <summary>Rebuilds the table while a domain moves between services (a handover), which can time out.</summary>
     private async Task ExpireHandoversAsync(CancellationToken ct)
     {
         while (true)

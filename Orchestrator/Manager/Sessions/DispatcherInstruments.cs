@@ -3,7 +3,6 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>The leader's metrics for agent sessions.</summary>
 internal static class DispatcherInstruments
 {
     public static readonly UpDownCounter<long> Sessions = Instruments.Gauge(

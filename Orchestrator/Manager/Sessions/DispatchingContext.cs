@@ -3,7 +3,6 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>The dispatcher's dependencies.</summary>
 public sealed record DispatchingContext(StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids)
 {
     /// <summary>
@@ -18,7 +17,7 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
     /// <summary>Whether the node is still a Raft member, and therefore needs a manager certificate.</summary>
     public Func<NodeId, bool> IsMember { get; init; } = static _ => false;
 
-    /// <summary>Sent to the agents, so that they can reject a stale leader.</summary>
+    /// <summary>The Raft group's ID, which a forced recovery changes. Lets the agents reject a stale leader.</summary>
     public ulong Incarnation { get; init; }
 
     /// <summary>The Raft term of this leadership.</summary>
@@ -27,9 +26,7 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
     /// <summary>Id of this manager's own node; empty when unknown.</summary>
     public string Self { get; init; } = "";
 
-    /// <summary>
-    /// Takes node numbers, and returns those whose data path responds; null when this host cannot probe.
-    /// </summary>
+    /// <summary>Returns those of the node numbers whose data path responds; null if this host cannot probe.</summary>
     public Func<ImmutableArray<int>, CancellationToken, Task<IReadOnlySet<int>?>> ProbeDataPaths { get; init; } =
         static (_, _) => Task.FromResult<IReadOnlySet<int>?>(null);
 

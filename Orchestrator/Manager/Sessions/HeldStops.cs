@@ -64,7 +64,6 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     public void Acknowledge(NodeId node, ulong version) => Release(
         held => held.Version <= version && held.Awaited.Remove(node) && held.Awaited.Count == 0);
 
-    /// <summary>Releases stops that have timed out, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
@@ -77,7 +76,6 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         }
     }
 
-    /// <summary>Stops waiting for the nodes that have timed out.</summary>
     public void ReleaseTimedOut() => Release(held =>
     {
         if (TimeUntilCheck(held) > TimeSpan.Zero)

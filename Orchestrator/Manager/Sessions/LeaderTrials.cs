@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Runs the <see cref="Assignment.Trial"/> (a period without traffic that a new task must survive) for agents before
+/// Runs the <see cref="Assignment.Trial"/> (like minReadySeconds in Kubernetes, but without traffic) for agents before
 /// version 0.4. Their running task is stored as starting until it listens and has been unchanged for that period. The
 /// stored status lets the next leader continue. Pure.
 /// </summary>

@@ -34,9 +34,7 @@ internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastHeartbeat> L
 /// <summary>The failure detector: decides which nodes are suspect and which are down. Pure.</summary>
 internal static class NodeLiveness
 {
-    /// <summary>
-    /// Extends the timeout for a node's first heartbeat after this manager starts or resumes: it must find the leader.
-    /// </summary>
+    /// <summary>Extends the timeout after this manager starts or resumes: a node must first find the leader.</summary>
     private const int FirstContactFactor = 2;
 
     /// <summary>Heartbeat periods after which a node counts as unresponsive.</summary>

@@ -31,9 +31,7 @@ internal sealed class NodeWriter(DispatchingContext context)
             ProposalFailure.Overloaded, $"node {id} is being modified concurrently too often to apply this change");
     }
 
-    /// <summary>
-    /// Serializes changes that allocate from a shared pool. Concurrent ones would all pick the same free value.
-    /// </summary>
+    /// <summary>Serializes changes that allocate from a shared pool, or all would pick the same free value.</summary>
     /// <inheritdoc cref="ChangeAsync"/>
     public async Task<bool> ChangeSerialAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {

@@ -22,7 +22,6 @@ internal sealed class SessionTable(TimeProvider time)
 
     public IReadOnlyDictionary<string, LastHeartbeat> LastSeen => _lastSeen;
 
-    /// <summary>Nodes that have a session.</summary>
     public IEnumerable<NodeId> Nodes => _sessions.Values.Select(session => session.Node);
 
     public NodeSession? Find(NodeId node) => _sessions.GetValueOrDefault(node.Value);
@@ -44,7 +43,6 @@ internal sealed class SessionTable(TimeProvider time)
         }
     }
 
-    /// <summary>Opens the node's session, and closes its previous one.</summary>
     public NodeSession Open(NodeId node, string address = "")
     {
         var session = new NodeSession(node, time.GetTimestamp()) { Address = address };

@@ -91,6 +91,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         if (Supports(AgentAbilities.TaskFiles))
             foreach (var files in _files.Next(state, session.Node, Supports(AgentAbilities.SecretDrivers)))
                 await SendAsync(files, ct);
+        // Teams means support for namespaces, and for the tokens of service accounts.
         if (Supports(AgentAbilities.Teams) && _tokens.Next(state, context.Dispatch.Now) is { } tokens)
             await SendAsync(tokens, ct);
         await SendAssignmentsAsync(state, ct);

@@ -35,7 +35,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private readonly Channel<QueuedReport> _queue =
         Channel.CreateBounded<QueuedReport>(new BoundedChannelOptions(QueueLimit) { SingleReader = true });
 
-    /// <summary>The running tasks that <see cref="LeaderTrials"/> still stores as starting.</summary>
+    /// <summary>Running tasks that are stored as starting until their trial (like minReadySeconds) ends.</summary>
     private readonly HashSet<TaskId> _onTrial = [];
 
     private int _reportedWaiting;

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Queues;
 
-/// <summary>The shares and waiting tasks of the namespaces in which the caller has a role.</summary>
+/// <summary>The queues (cluster shares and waiting tasks) of the namespaces in which the caller has a role.</summary>
 internal sealed class QueueEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/queues";

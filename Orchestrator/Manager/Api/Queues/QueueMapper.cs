@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Queues;
 
-/// <summary>Converts and validates queue settings. Pure.</summary>
+/// <summary>Converts and validates a queue: a namespace's weight and guaranteed share of the cluster. Pure.</summary>
 internal static class QueueMapper
 {
     private const int MaxGuarantees = 16;

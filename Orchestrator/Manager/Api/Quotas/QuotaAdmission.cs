@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Quotas;
 
-/// <summary>Checks a transaction against its namespace's quota, and makes it depend on that record. Pure.</summary>
+/// <summary>Checks a transaction against its namespace's quota, and makes it depend on that namespace. Pure.</summary>
 internal static class QuotaAdmission
 {
     private const decimal Nano = 1_000_000_000;
@@ -45,7 +45,7 @@ internal static class QuotaAdmission
             added += growth;
         }
         RequireWithin(row, QuotaUsage.Of(state, ns), added);
-        // Last, because an earlier change may require the row's current version.
+        // The write makes concurrent admissions conflict. Last, because an earlier change may require this version.
         return changes.Add(Change.Update(row));
     }
 

@@ -7,7 +7,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
-/// <summary>Validates the usage strategy's settings, and reads the snapshot for requests that need it.</summary>
+/// <summary>Validates the settings of the usage strategy (placement by measured load), and reads that load.</summary>
 internal static class UsagePlacement
 {
     /// <summary>Queries the leader only if one of the specs has the usage strategy.</summary>

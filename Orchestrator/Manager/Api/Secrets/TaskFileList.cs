@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Secrets;
 
 internal static class TaskFileList
 {
-    /// <summary>Lists only the current version of each name.</summary>
+    /// <summary>Lists secrets or configs, with only the current version of each name.</summary>
     public static IEnumerable<TaskFile> Find(FileKind kind, StateSnapshot state, HttpContext http)
     {
         var filters = ListFilters.Of(http, "id", "name", "names", "label");

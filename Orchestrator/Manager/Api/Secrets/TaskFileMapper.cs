@@ -7,9 +7,9 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
+/// <summary>Converts secrets and configs, which are both called task files.</summary>
 internal static class TaskFileMapper
 {
-    /// <summary>The only supported templating driver.</summary>
     private const string Templates = "golang";
 
     public static TaskFile Read(FileKind kind, FileId id, TaskFileSpecDto dto)

@@ -50,7 +50,6 @@ internal static class TaskFileWrites
             ClusterLevel.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
     }
 
-    /// <returns>no changes if the labels are the same</returns>
     public static IEnumerable<Change> Relabelled(
         TaskFile file, ImmutableSortedDictionary<string, string> labels, DateTimeOffset now) =>
         labels.SequenceEqual(file.Labels)

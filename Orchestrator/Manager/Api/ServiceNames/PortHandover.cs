@@ -5,9 +5,9 @@ using Orchestrator.Manager.Api.Common;
 namespace Orchestrator.Manager.Api.ServiceNames;
 
 /// <summary>
-/// Moves the published ports of a Kubernetes Service in the transaction that switches it to another workload, so that
-/// they are never closed and keep their numbers. Only the allocation moves: the deployment then updates both specs, in
-/// any order. Pure.
+/// Moves the published ports of a service name (a Kubernetes Service) in the transaction that switches it to another
+/// workload, so that they are never closed and keep their numbers. Only the allocation moves: the deployment then
+/// updates both specs, in any order. Pure.
 /// </summary>
 internal static class PortHandover
 {
@@ -54,7 +54,7 @@ internal static class PortHandover
         name.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
             .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
-    /// <summary>The port whose number the managers chose, unless another Service of the workload shares it.</summary>
+    /// <summary>The port whose number the managers assigned, unless another Service of the workload uses it.</summary>
     private static PortConfig? ChosenPort(
         StateSnapshot state, ServiceNameRecord name, Service workload, MappedPort port)
     {

@@ -10,6 +10,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
+/// <summary>A service name is a DNS name for the tasks of some services, like a Kubernetes Service.</summary>
 internal sealed class ServiceNameEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/service-names";

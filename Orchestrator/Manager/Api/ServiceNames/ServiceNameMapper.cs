@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
-/// <summary>Converts service names between contracts and the model. Pure.</summary>
+/// <summary>Converts service names, the counterpart of Kubernetes Services, to and from DTOs. Pure.</summary>
 internal static class ServiceNameMapper
 {
     public static ServiceNameSpec Read(StateSnapshot state, ServiceNameSpecDto request)

@@ -7,7 +7,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
-/// <summary>Decides the creation and update of service names. Pure.</summary>
+/// <summary>Decides the creation and update of service names, the counterpart of Kubernetes Services. Pure.</summary>
 internal static class ServiceNameWrites
 {
     /// <param name="state">the view of the name's namespace</param>

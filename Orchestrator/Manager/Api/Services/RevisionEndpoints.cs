@@ -13,7 +13,6 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Endpoints for a service's revisions, update preview, rollback, promotion and abort.</summary>
 internal sealed class RevisionEndpoints(ApiContext context)
 {
     private const string Service = "/swarmnet/v1/services/{id}";

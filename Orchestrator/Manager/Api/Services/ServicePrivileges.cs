@@ -7,9 +7,10 @@ using Orchestrator.Manager.Api.Access;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>
-/// Prevents privilege escalation through deployments. Changing or entering a service requires its host permissions and
-/// its service account's permissions, and those of all services that share a network or volumes with it. A "sharer"
-/// uses the network or volumes of a "source". A spec's restrictions record the host permissions that its author lacked.
+/// Prevents privilege escalation through deployments. Control of a service (changing or entering it) requires its host
+/// permissions, such as for bind mounts, and its service account's permissions, and those of all services that share a
+/// network or volumes with it. A "sharer" uses the network or volumes of a "source". A spec's restrictions record the
+/// host permissions that its author lacked.
 /// </summary>
 internal static class ServicePrivileges
 {
@@ -66,6 +67,7 @@ internal static class ServicePrivileges
             RequireControl(manager, state, service);
     }
 
+    /// <summary>Authorizes a write, stores its restrictions, and adds guards against concurrent writes.</summary>
     private static ImmutableArray<Change> AdmitWrite(
         ManagerContext manager, StateSnapshot state, Service next, ImmutableArray<Change> changes)
     {
@@ -192,6 +194,7 @@ internal static class ServicePrivileges
     private static void RequireTrustedSharers(Caller caller, StateSnapshot state, Service service)
     {
         foreach (var sharer in ServiceReach.Closure(service, source => ServiceReach.Sharers(state, source)).Skip(1))
+            // A restricted sharer is trusted only if the caller wrote all its revisions.
             if (ServiceReach.SpecsInUse(state, sharer).Any(spec => spec.Restrictions != HostRestrictions.None)
                 && (ulong)state.RevisionsOf(sharer.Id).Count(stored => stored.Author == caller.Name) != sharer.Revision)
                 throw ApiException.Conflict($"service {sharer.Spec.Name} shares the network or volumes of "

@@ -11,9 +11,7 @@ namespace Orchestrator.Manager.Api.Services;
 internal static class ServiceRemoval
 {
     /// <param name="name">a name, an id or a prefix of an id</param>
-    /// <exception cref="ApiException">
-    /// the service does not exist, is restoring a dump, or authenticates the requests of routes
-    /// </exception>
+    /// <exception cref="ApiException">the service is missing, is restoring a dump, or authenticates routes</exception>
     public static ImmutableArray<Change> Of(StateSnapshot state, string name, DateTimeOffset now)
     {
         var service = Lookups.Service(state, name);

@@ -307,7 +307,7 @@ internal static class ServiceWrites
                 throw ApiException.OutOfSequence();
             var next = change(state, old);
             var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
-            // Protects a running one-shot task. A deployment does that itself, and a forced update may stop the task.
+            // Lets a running migration finish first. A deployment does that itself, and a forced update may stop it.
             var protectsRun = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
             return protectsRun ? OneShots.Protect(state, old, [.. changes]) : changes;

@@ -59,7 +59,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
     }
 
-    /// <summary>Breaks a swap: moves the routes that the spec needs off services that wait for its routes.</summary>
+    /// <summary>A swap of domains would deadlock, so the owner first moves (parks) them to an unused path.</summary>
     private async Task ParkSwappedDomainsAsync(ServiceSpec spec, CancellationToken ct)
     {
         var state = manager.State;

@@ -59,8 +59,8 @@ internal static class RollbackOrder
     }
 
     /// <summary>
-    /// Turns each planned change into a write, and searches for an order in which the scratch cluster accepts all.
-    /// A service whose data a restored service takes over is removed first; other removals run last.
+    /// Turns each planned change into a write, and searches for an order that a copy of the state (the scratch cluster)
+    /// accepts. A service whose data a restored service takes over is removed first; other removals run last.
     /// </summary>
     /// <param name="warnings">receives each change's warnings, by its index</param>
     private static async Task<Ordered> OrderAsync(

@@ -8,8 +8,9 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Api.Stacks;
 
 /// <summary>
-/// Lists the changes that roll a stack back to a revision: networks, files, service names, services and backup
-/// policies are restored in that order, and objects that the revision lacks are removed. Pure; one per request.
+/// Lists the changes that roll a stack back to a revision: networks, files (secrets and configs), service names (like
+/// Kubernetes Services), services and backup policies are restored in that order, and objects that the revision lacks
+/// are removed. A hook is a Helm hook job. Pure; one per request.
 /// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)

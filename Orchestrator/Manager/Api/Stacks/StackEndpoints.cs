@@ -81,6 +81,7 @@ internal sealed class StackEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
+    /// <summary>Opens or finishes the revision of a client that sends its changes one by one.</summary>
     private async Task RecordAsync(HttpContext http, bool begins)
     {
         var (manager, stack) = Target(http);

@@ -57,7 +57,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
             var reason = task?.Status is { Error.Length: 0 } status ? status.Message : task?.Status.Error;
             throw ApiException.Conflict($"the new task did not start: {reason ?? "it was removed"}");
         }
-        // The leader may have released a task before it saw the job.
+        // The leader may have allowed another writer of the data to start before it saw the job.
         if (plan.IsExclusive && !await manager.WaitUntilAsync(IsOnlyWriter, PlacementTimeout, ct))
             throw ApiException.Conflict("another task has started on the same data: repeat the command");
         return task;

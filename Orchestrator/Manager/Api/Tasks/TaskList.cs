@@ -16,6 +16,7 @@ internal static class TaskList
         var services = filters["service"].Select(text => Service(state, text)).ToHashSet();
         var nodes = filters["node"].Select(text => Lookups.Node(state, text).Id).ToHashSet();
         var states = filters["desired-state"].Select(DesiredState).ToHashSet();
+        // A task awaits deletion if it is an old pod that the update strategy OnDelete keeps.
         var (current, kept) = (Flag(filters, "_up-to-date"), Flag(filters, "_awaits-deletion"));
         var checks = new Dictionary<ServiceId, UpToDate>();
         return Candidates(state, services, nodes).Where(task =>

@@ -105,7 +105,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task);
     }
 
-    /// <returns>null if the task has no role probe</returns>
+    /// <returns>null without a role probe, the check that finds the primary among a database's replicas</returns>
     public bool? IsPrimary(ServiceTask task)
     {
         if (!task.Status.IsPrimary)

@@ -10,7 +10,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Usage;
 
-/// <summary>The usage history of services and nodes, from this manager's copy.</summary>
+/// <summary>The usage history of services and nodes, from this manager's copy. A tier is one resolution.</summary>
 internal sealed class UsageHistoryEndpoints(ApiContext context)
 {
     private const int MinPeriod = 60;
@@ -62,6 +62,7 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         return Respond.JsonAsync(http, dto, UsageHistoryJson.Wire.RecommendationDto);
     }
 
+    /// <returns>a function that reads the series with a key, for the request's period and step (in seconds)</returns>
     private static Func<ulong, UsageTimeline> ReaderOf(HttpContext http, ManagerContext manager)
     {
         var period = PeriodOf(http, HistoryTier.Finest.Retention);

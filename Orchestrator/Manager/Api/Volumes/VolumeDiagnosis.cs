@@ -5,7 +5,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>The volume checks of <c>doctor</c>. Pure.</summary>
+/// <summary>The volume checks of <c>doctor</c>. A copy is a volume's data on one node; users are tasks. Pure.</summary>
 internal static class VolumeDiagnosis
 {
     private const string Check = "volumes";
@@ -50,7 +50,7 @@ internal static class VolumeDiagnosis
         return null;
     }
 
-    /// <summary>An unrecorded copy may have the newest data, so the advice never suggests deleting it.</summary>
+    /// <summary>Copies that the state does not list. They may be the newest, so never advise deleting them.</summary>
     private static IEnumerable<Finding> Unrecorded(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;

@@ -14,7 +14,10 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>The cluster's local volumes. Docker's <c>/volumes</c> describes one engine, not a cluster.</summary>
+/// <summary>
+/// The cluster's local volumes; Docker's <c>/volumes</c> describes one engine. A copy is a volume's data on one node. A
+/// reset switches to an empty or another copy, and keeps the replaced one as stale. A move transfers the data.
+/// </summary>
 internal sealed class VolumeEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)

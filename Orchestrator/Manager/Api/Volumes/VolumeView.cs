@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Describes volumes for the API. A hold reserves a copy for a move, a backup or a restore.</summary>
+/// <summary>Describes volumes and their copies (the data on one node). A hold locks a copy for one operation.</summary>
 internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly VolumeUsers _users = new(state);
@@ -16,6 +16,7 @@ internal sealed class VolumeView(StateSnapshot state)
 
     public bool IsMissing(Volume volume) => _users.IsMissing(volume);
 
+    /// <summary>The copy was replaced, which the managers do not know because their state was restored.</summary>
     public bool IsSuperseded(Volume volume) => VolumeReference.To(volume)
         .IsSuperseded(state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName));
 

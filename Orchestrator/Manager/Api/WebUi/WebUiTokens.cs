@@ -23,7 +23,6 @@ internal static class WebUiTokens
 
     public static Caller CallerOf(WebUiToken token, AccessRole role) => new($"web UI token {token.Id}", role);
 
-    /// <summary>Responds to a request without a valid token.</summary>
     public static Task RejectAsync(HttpContext http, ApiContext api) => api.Manager is null
         ? Respond.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable,
             "this host is not currently a manager: open the web UI on a manager")

@@ -18,7 +18,6 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
         routes.MapDelete("/service-hooks/{id}", RemoveAsync).Requires(Verb.Delete, "deploy-webhook");
     }
 
-    /// <summary>Lists the webhooks of the given service, or of all services.</summary>
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Creates and removes event webhooks, and redelivers events.</summary>
 internal static class EventWebhookWrites
 {
     private const int MaxWebhooks = 100;

@@ -16,7 +16,7 @@ internal sealed class ForecastLoop(StateStore store, IUsageHistory history, Time
     private readonly ForecastCache _cache = new(history);
     private readonly Signal _missed = new(time);
 
-    /// <summary>Thread-safe. The first call for a service starts its forecasts.</summary>
+    /// <summary>The forecast minimum of replicas. Thread-safe. A service's first call starts its forecasts.</summary>
     public int Floor(ReconcileContext context, Service service)
     {
         var floor = _cache.FloorAt(context.Now, context.State, service);

@@ -4,7 +4,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>The leader's backup loop: proposes state changes of runs, and starts one worker per active step.</summary>
+/// <summary>
+/// The leader's backup loop: proposes the state changes of runs (backups and restores), and starts one worker per step
+/// (the restic work of a run's current phase). The runs of a group share one stop of their tasks.
+/// </summary>
 internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 {
     /// <summary>Each step is a restic process on the group's node.</summary>

@@ -40,6 +40,7 @@ internal sealed class BackupStep(
                 return await Send(null, null, ct);
             if (run.IsCluster)
                 return await Send(WriteClusterAsync, null, ct);
+            // UndoSettings is set for the dump that saves the data before a restore. That dump is allowed to fail.
             var dump = Command(call.UndoSettings ?? run.Settings);
             return dump.WithErrorOutput(await Send(dump.ExportAsync, null, ct));
         }

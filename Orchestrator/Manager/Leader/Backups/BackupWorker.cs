@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Leader.Backups;
 internal sealed record BackupContext(
     StateStore Store, IProposer Proposer, INodeStreams Streams, TimeProvider Time, IdSource Ids, NodeId Self);
 
-/// <summary>Executes the step of one phase of a run, and stores its progress and result.</summary>
+/// <summary>Executes one phase (a step) of a backup or restore (a run), and stores its progress and result.</summary>
 internal sealed class BackupWorker(BackupContext context, string id, BackupPhase phase)
 {
     /// <summary>The attempts together outlast <see cref="ResticStreamRequest.Lease"/>.</summary>

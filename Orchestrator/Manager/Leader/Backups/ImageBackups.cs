@@ -8,8 +8,8 @@ using Orchestrator.Manager.Leader.Images;
 namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>
-/// Backs up pushed images to the cluster state's repository, one snapshot each. restic runs on the leader, so no
-/// worker gets that repository's secrets. Use one instance per operation.
+/// Backs up images that were pushed to nodes instead of a registry, one snapshot each, to the cluster state's
+/// repository. restic runs on the leader, so no worker gets that repository's secrets. Use one instance per operation.
 /// </summary>
 /// <param name="self">the leader's node</param>
 internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, NodeId self, StateSnapshot state)

@@ -9,7 +9,7 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
 {
     public const int MaxJobs = 16;
 
-    /// <summary>Checks start only while fewer jobs run, so that they never keep an order waiting.</summary>
+    /// <summary>Renewal and reachability checks start only while fewer jobs run, so they never delay orders.</summary>
     private const int MaxJobsForChecks = 8;
 
     private static readonly TimeSpan MinRecheck = TimeSpan.FromSeconds(15);

@@ -7,10 +7,10 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>Executes each <see cref="CertificatePlan"/>. Runs on the leader.</summary>
+/// <summary>Runs each <see cref="CertificatePlan"/> on the leader. A demand is the certificate a host needs.</summary>
 internal sealed partial class CertificateLoop(CertificateContext context, ILogger logger)
 {
-    /// <summary>Changes in one transaction; a row has at most about 60 KB.</summary>
+    /// <summary>Changes in one transaction; a row (one host's stored certificate) has at most about 60 KB.</summary>
     private const int BatchSize = 16;
 
     private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(1);

@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>
-/// Compares the stored certificate records with the hosts that services need. An outdated record is updated, a
-/// current one gets its due work (sign, order or check), and an unused one is kept for a time. Pure.
+/// Compares the stored certificates (one row per host) with those that services need (the demands). An outdated row is
+/// updated, a current one gets its due work (sign, order or check), and an unused one is kept for a time. Pure.
 /// </summary>
 internal sealed class CertificatePlan
 {
@@ -147,7 +147,7 @@ internal sealed class CertificatePlan
             .ThenByDescending(row => row.Current?.NotAfter))
         {
             var next = CertificateRows.Unused(old);
-            if (!hasNamespace && next.Spare is { } spare)
+            if (!hasNamespace && next.Spare is { } spare) // an ACME certificate that another source replaced
                 next = next with { Current = spare, Spare = null };
             DateTimeOffset? end = null;
             if (hasNamespace)

@@ -93,12 +93,12 @@ internal sealed partial class ImageLoop(
         last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.Pause;
 
     private static IEnumerable<Job> JobsOf(StateSnapshot state) =>
-        ImageCatalog.Missing(state).Select(need => new Job(need.Node, need.Image))
+        ImageCatalog.Missing(state).Select(need => new Job(need.Node, need.Image)) // pushed to nodes, not a registry
             .Concat(state.Nodes.Values.Where(node => node.IsReady).SelectMany(
-                node => PeerImage.RequestedBy(node.Description),
+                node => PeerImage.RequestedBy(node.Description), // images that the node cannot pull
                 (node, request) => new Job(node.Id, request.Image, request.Service)))
             .Concat(ImageCatalog.Spares(state).Concat(ImageCatalog.Lost(state)).Except(ImageCatalog.Missing(state))
-                .Select(need => new Job(need.Node, need.Image) { IsSpare = true }))
+                .Select(need => new Job(need.Node, need.Image) { IsSpare = true })) // at most one node has them left
             .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
@@ -222,7 +222,7 @@ internal sealed partial class ImageLoop(
         public long EndedAt { get; set; }
     }
 
-    /// <param name="Image">to copy to the node; empty to collect the node's garbage</param>
+    /// <param name="Image">to copy to the node; empty to prune the node's images</param>
     /// <param name="Service">set for a <see cref="PeerImage"/></param>
     private sealed record Job(NodeId Node, string Image, ServiceId? Service = null)
     {

@@ -8,7 +8,10 @@ namespace Orchestrator.Manager.Leader.Volumes;
 /// <summary>One node's end of a transfer.</summary>
 internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request);
 
-/// <summary>One attempt at a volume transfer: opens streams to both nodes, and relays the data of each step.</summary>
+/// <summary>
+/// One attempt to transfer volumes: opens streams to both nodes, and relays the data of each step. The steps get the
+/// total size, start the receiver, and copy the changes in passes; the final pass runs after the tasks have stopped.
+/// </summary>
 internal sealed class TransferRelay : IAsyncDisposable
 {
     private readonly CancellationTokenSource _lifetime = new();

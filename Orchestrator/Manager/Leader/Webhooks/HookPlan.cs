@@ -26,7 +26,7 @@ internal sealed record HookSend(HookReason Reason, ClusterEvent Event);
 /// <param name="WakeAt">when to plan again even without new events; null: never</param>
 internal sealed record HookStep(HookProgress Progress, HookSend? Send, DateTimeOffset? WakeAt);
 
-/// <summary>Tracks the probes for an event that the receiver accepts while another event is stuck.</summary>
+/// <summary>Tracks the probes: attempts to deliver a later event while one event is stuck (keeps failing).</summary>
 /// <param name="Tries">the number of failed probes</param>
 internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
 {
@@ -83,8 +83,9 @@ internal sealed record HookResult(int Status, string Error)
 }
 
 /// <summary>
-/// Decides what a webhook sends next, and updates its progress from the response. Events are sent in order. An event
-/// that is rejected repeatedly while others are accepted is set aside, and blocks only its own object. Pure.
+/// Decides what a webhook sends next, and updates its progress from the response. Events are sent in order, so a failed
+/// one is "stuck" (<see cref="HookProgress.Blocking"/>). If a probe (a later event of another object) is accepted, the
+/// stuck event is "set aside" (<see cref="HookProgress.Deferred"/>), and blocks only its own object. Pure.
 /// </summary>
 /// <param name="log">the retained events</param>
 /// <param name="matches">the webhook's event filter</param>
@@ -105,7 +106,6 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// </summary>
     private const int TriesBeforeProbe = 3;
 
-    /// <summary>How long an event is retried.</summary>
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
 
     /// <summary>How long an event that was set aside is retried, while many are set aside.</summary>

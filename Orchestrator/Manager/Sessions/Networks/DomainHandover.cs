@@ -41,6 +41,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
             var current = ids.Select(id => before.Handovers.GetValueOrDefault(id))
                 .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
             var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
+            // While a client is deploying, any domain without an owner may still get one.
             var isPending = isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
             var keepsOldDomains = isPending && current.IsOpen(now) && !leavesStack && !hasNewPorts.Value;
             if (keepsOldDomains)

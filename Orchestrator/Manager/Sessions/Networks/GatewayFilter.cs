@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Withholds routes, keys and passwords from the nodes that are outside the gateway. Pure.</summary>
+/// <summary>Withholds routes, keys and passwords from nodes that do not run the gateway (HTTP ingress). Pure.</summary>
 internal static class GatewayFilter
 {
     /// <inheritdoc cref="NetworkDiff.Between"/>

@@ -7,9 +7,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>
-/// The settings and certificates that all proxies receive, and which services depend on which stored objects. Pure.
-/// </summary>
+/// <summary>The settings and certificates of all proxies, and which services depend on which objects. Pure.</summary>
 internal sealed record GatewayRoutes
 {
     private const string AnyDomain = "domain ";
@@ -37,7 +35,7 @@ internal sealed record GatewayRoutes
             .. GatewayOptions.SecretsOf(service.Spec).Select(name => SecretKey(service.Namespace, name)),
         ];
 
-    /// <summary>Services whose rows may change although the services themselves did not.</summary>
+    /// <summary>Services whose routes may change although the services themselves did not.</summary>
     public IEnumerable<string> AffectedBy(StateSnapshot before, StateSnapshot after)
     {
         if (Dependents.IsEmpty)

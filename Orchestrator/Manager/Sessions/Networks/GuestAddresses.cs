@@ -57,7 +57,6 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
         throw Busy();
     }
 
-    /// <summary>Releases the container's address, if it has one.</summary>
     public async Task DetachAsync(NodeId node, string endpoint, CancellationToken ct)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>A state snapshot, with the network data derived from it for the nodes. Pure.</summary>
+/// <summary>A state snapshot, with the rows (<c>Routed</c> records) derived from it for the nodes. Pure.</summary>
 internal sealed record RouteTable
 {
     private static readonly RouteTable Empty = new();
@@ -38,7 +38,7 @@ internal sealed record RouteTable
         return joined.IsEmpty ? Attachable : Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
     }
 
-    /// <summary>The task's service was removed, but still serves its domains during a handover.</summary>
+    /// <summary>The task's service was removed, but serves its domains until another takes them (a handover).</summary>
     public bool Retains(TaskId id) => !Handovers.IsEmpty && State.Task(id) is { ServiceId: var service }
         && State.Service(service) is null
         && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { Serves: true };

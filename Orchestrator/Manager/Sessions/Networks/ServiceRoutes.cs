@@ -33,7 +33,7 @@ internal sealed record ServiceRoutes
     /// <inheritdoc cref="GatewayRoutes.InputsOf"/>
     public ImmutableArray<string> Inputs { get; private init; } = [];
 
-    /// <summary>Every node forwards the traffic for its published ports and domains.</summary>
+    /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
     private bool IsPublished { get; init; }
 
     /// <summary>Builds the rows of the service and its reachable tasks, and collects their networks.</summary>
@@ -42,7 +42,7 @@ internal sealed record ServiceRoutes
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var stored = state.Service(id);
-        var service = stored is null ? null : ServedSpecs.Of(state, stored);
+        var service = stored is null ? null : ServedSpecs.Of(state, stored); // with the domains that it serves now
         var sent = (stored ?? RemovalOrder.StillServing(state, id)) is { } routed
             ? RowOf(state, routed, service ?? routed)
             : null;
@@ -55,6 +55,8 @@ internal sealed record ServiceRoutes
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node)));
         if (sent is not null && service is not null && noneServes)
             sent = WithoutServingTask(state, service, sent);
+        // In an update, a new task is on trial (like minReadySeconds in Kubernetes): it gets requests only through the
+        // proxies, which can retry them on a standby, an old task that keeps running.
         var standbys = stored is null ? [] : StandbyTrial.Standbys(state, stored);
         var onTrial = stored is null ? [] : StandbyTrial.OnTrial(state, stored);
         foreach (var task in state.TasksOf(id).Values)
@@ -92,7 +94,7 @@ internal sealed record ServiceRoutes
             next = next.WithDomainsOf(before, state);
         else if (next.Service is { Http: { } http } row)
         {
-            var hold = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true);
+            var hold = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true); // queues requests
             next = next with { Service = row with { Http = http with { Hold = hold } } };
         }
         if (before.Service is { } known && next.Service is { } sent && Canonical.Same(known, sent))
@@ -147,7 +149,7 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>Connections wait for a planned replacement, unless cluster members must reach it to start.</summary>
+    /// <summary>Connections wait for a planned replacement, unless its database peers must reach it to start.</summary>
     private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService row)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
@@ -210,7 +212,7 @@ internal sealed record ServiceRoutes
         task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
         && PlannedOutages.Interrupts(state, service);
 
-    /// <summary>The task keeps its routes for outgoing connections. No name that clients know resolves to it.</summary>
+    /// <summary>A task that loads a dump keeps its outgoing routes. No name that clients know resolves to it.</summary>
     private static RoutedTask Isolated(RoutedTask row) => row with
     {
         Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsDesired = false, IsTakingOver = false,
@@ -270,12 +272,13 @@ internal sealed record ServiceRoutes
 
     public static bool IsWanted(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
 
+    /// <summary>A replacement that may start, and so may become ready while no manager can report that.</summary>
     public static bool IsTakingOver(ServiceTask task) => task is
     {
         IsReleased: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,
     };
 
-    /// <param name="served">see <see cref="ServedSpecs"/></param>
+    /// <param name="served">the service with the domains and access rules that apply now</param>
     private static RoutedService? RowOf(StateSnapshot state, Service service, Service served)
     {
         var networks = state.NetworksOf(service.Spec);

@@ -3,7 +3,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
-/// <summary>The volume requests that one session has sent.</summary>
+/// <summary>The volume removals and identities (signed metadata) that one session has sent.</summary>
 internal sealed class SessionVolumes(NodeId node)
 {
     private VolumeRemovalSet _sent = new();

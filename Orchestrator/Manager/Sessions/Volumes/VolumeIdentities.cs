@@ -8,7 +8,9 @@ namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>
 /// Issues and verifies the signed metadata (identity) that a node stores with its copy of a volume. Without a
-/// signature, a compromised worker or a host of another cluster could pretend to have the newest copy. Pure.
+/// signature, a compromised worker or a host of another cluster could pretend to have the newest copy. A generation
+/// orders the copies in time. A successor is the copy that replaced a stale one, and a fork is a cluster that was
+/// restored from a backup. Pure.
 /// </summary>
 internal static class VolumeIdentities
 {

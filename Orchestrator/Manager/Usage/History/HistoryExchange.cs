@@ -89,7 +89,6 @@ internal static class HistoryExchange
         }
     }
 
-    /// <summary>Stores the frames of a response.</summary>
     /// <returns>whether the other manager may have more</returns>
     /// <exception cref="InvalidDataException">a frame is damaged or unrequested; earlier ones are stored</exception>
     public static bool Store(HistoryStore history, HistoryRequest request, Span<byte> response)

@@ -32,7 +32,6 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
                 yield return start;
     }
 
-    /// <summary>Opens or creates the segment for that time.</summary>
     public HistorySegment Open(long time)
     {
         var start = HistoryTier.Floor(time, tier.SegmentSpan);

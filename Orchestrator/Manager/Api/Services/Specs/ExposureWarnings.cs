@@ -25,7 +25,7 @@ internal static class ExposureWarnings
             yield return loss;
     }
 
-    /// <summary>Describes the first scope that had the option, and now has neither it nor its substitute.</summary>
+    /// <summary>Describes the first scope (host and path prefix) that lost the option, and has no substitute.</summary>
     private static string? Loss(
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {

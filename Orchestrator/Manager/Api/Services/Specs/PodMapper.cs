@@ -18,7 +18,6 @@ internal static class PodMapper
         pod is null ? null : Wire.ListOrNull(pod.Containers, member => Status(
             member, reported.FirstOrDefault(status => status.Name == member.Name) ?? new() { Name = member.Name }));
 
-    /// <summary>Prefixes the error with the container's name.</summary>
     public static ApiException ForContainer(string container, ApiException error) =>
         new(error.Status, $"container {container}: {error.Message}", error.Code);
 

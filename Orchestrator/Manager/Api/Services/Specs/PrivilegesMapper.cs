@@ -4,7 +4,6 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Reads, validates and writes Docker's <c>Privileges</c>.</summary>
 internal static class PrivilegesMapper
 {
     private const string Field = "ContainerSpec.Privileges";

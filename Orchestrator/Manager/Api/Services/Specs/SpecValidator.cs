@@ -43,7 +43,6 @@ internal static class SpecValidator
         }
     }
 
-    /// <summary>Letters and digits, with dashes and underscores between them.</summary>
     public static void Name(string name)
     {
         var valid = name.Length is > 0 and <= Limits.NameLength

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Reports services whose host paths are bound to one node (their home). Pure.</summary>
+/// <summary>Reports services that are pinned ("bound") to the node with their host paths, their "home". Pure.</summary>
 internal static class PathDiagnosis
 {
     private const int MaxFindings = 20;

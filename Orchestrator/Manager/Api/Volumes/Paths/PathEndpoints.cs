@@ -13,7 +13,10 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Serves host path bindings. A service's home is the node that its bind-mounted paths are bound to.</summary>
+/// <summary>
+/// Pins services to the node that has their bind-mounted host paths, like node affinity. That node is a service's
+/// "home", and is stored in its placement record. To "bind" a path means this pinning, not the mount.
+/// </summary>
 internal sealed class PathEndpoints(ApiContext context)
 {
     // Limits per request: finding the services that share paths compares all pairs.
@@ -42,8 +45,8 @@ internal sealed class PathEndpoints(ApiContext context)
             RemovedWriters =
             [
                 .. from row in state.Placements.Values
-                   where row.Namespace == manager.Namespace
-                   where row is { Home: null, Nodes.IsEmpty: false } && state.ServiceNamed(row.DisplayName) is null
+                   where row.Namespace == manager.Namespace && row is { Home: null, Nodes.IsEmpty: false }
+                   where state.ServiceNamed(row.DisplayName) is null
                    select row.DisplayName,
             ],
         };
@@ -107,6 +110,7 @@ internal sealed class PathEndpoints(ApiContext context)
         await RespondAsync(http, rows, []);
     }
 
+    /// <summary>The request's services (the users of the paths), each with the listed paths that it mounts.</summary>
     private static List<PathUser> UsersOf(PathBindRequestDto request, StateSnapshot state, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -6,8 +6,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
 /// <summary>
-/// Rejects a bind mount that would hide the volume or upload that a project path was converted to. Docker's client and
-/// releases before 0.4 send <c>./data</c> as a bind mount. Pure.
+/// A deployment converts relative bind mounts (project paths) to volumes or uploaded files. Rejects a bind mount that
+/// would hide that data: Docker's client and releases before 0.4 send <c>./data</c> as a bind mount. Pure.
 /// </summary>
 internal static class PathVolumeAdmission
 {

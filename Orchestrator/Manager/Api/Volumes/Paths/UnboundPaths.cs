@@ -6,8 +6,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
 /// <summary>
-/// Warns about writable host paths that are not bound to a node (their home). Managers cannot bind them automatically,
-/// because only the client knows whether a path is on a shared file system. Pure.
+/// Warns about writable bind mounts whose service is not pinned ("bound") to the node with the data, its "home".
+/// Managers cannot pin it themselves, because only the client knows whether a path is on a shared file system. Pure.
 /// </summary>
 internal static class UnboundPaths
 {
