@@ -28,7 +28,7 @@ public sealed partial class Agent : IDisposable
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan SessionPoll = TimeSpan.FromMilliseconds(100);
 
-    private readonly ContainerLister _directory;
+    private readonly ContainerLister _lister;
     private readonly AgentContext _context;
     private readonly EngineMonitor _monitor;
     private readonly RuntimeCalls _calls;
@@ -57,14 +57,14 @@ public sealed partial class Agent : IDisposable
         _context = context;
         _log = context.Loggers.For("Agents.Agent");
         var outbox = new StatusOutbox(context.Clock);
-        _directory = new ContainerLister(context.Runtime, context.Clock);
+        _lister = new ContainerLister(context.Runtime, context.Clock);
         RunnerTable? runners = null;
         var storage = new NodeStorage(context, () => runners!.Records());
         _monitor = new EngineMonitor(context, storage, new EngineEvents
         {
             Changed = () => _sessions!.Wake(), Recovered = Recover, Unavailable = outage => _worker!.Apply(outage),
         });
-        _calls = new RuntimeCalls(context, _directory, () => _monitor.Current);
+        _calls = new RuntimeCalls(context, _lister, () => _monitor.Current);
         runners = new RunnerTable(context, _calls, new TaskRunnerEvents
         {
             Changed = TaskChanged,
@@ -93,7 +93,7 @@ public sealed partial class Agent : IDisposable
         };
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
         _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
-        _worker = new Worker(context, runners, outbox, _directory) { ListFailed = _monitor.RequestRefresh };
+        _worker = new Worker(context, runners, outbox, _lister) { ListFailed = _monitor.RequestRefresh };
         _roster = new ManagerRoster(context.Options.Managers, context.Options.BootstrapManagers);
         _file = new AgentStateFile(
             context, () => new AgentState { Tasks = runners.Records(), Session = _roster.Settings });
@@ -224,7 +224,7 @@ public sealed partial class Agent : IDisposable
         _worker.Dispose();
         _calls.Dispose();
         _images.Dispose();
-        _directory.Dispose();
+        _lister.Dispose();
         _sessions.Dispose();
     }
 

@@ -305,7 +305,7 @@ internal sealed class BackupPlannerTests
     {
         foreach (var copy in State.Volumes.Values.Where(copy => copy.IsIncomplete && run.Phase == BackupPhase.Restoring))
             _cluster.AddToEngine(copy.NodeId.Value, copy.EngineName, copy.Id);
-        Apply(new RunTransitions(State, run, Now).After(result, [new(run.Volume, Settings.Repository, run.IsRestore ? result : new())]));
+        Apply(new RunTransitions(State, run, Now).AfterStep(result, [new(run.Volume, Settings.Repository, run.IsRestore ? result : new())]));
     }
 
     /// <returns>the phase whose step has ended, before the cluster reacts to that; null if the run has no step</returns>

@@ -166,7 +166,7 @@ internal sealed class BackupRig
         var plan = new StepPlan(State, run);
         foreach (var call in plan.Calls())
             call.Result = Fails(call.Request) ? new() { Error = "disk full" } : Execute(plan, call.Repository.Location, call.Request);
-        return new RunTransitions(State, run, Now).After(plan.Result, plan.Listings);
+        return new RunTransitions(State, run, Now).AfterStep(plan.Result, plan.Listings);
     }
 
     private ResticResult Execute(StepPlan plan, string location, ResticStreamRequest request)

@@ -96,6 +96,7 @@ public sealed class DaemonOptionsTests
     [TestCase("generic-resources", "gpu", "expected KIND=NUMBER, KIND=NAME or KIND=DEVICE")]
     [TestCase("generic-resources", "tty=/dev/../etc/passwd", "expected KIND=NUMBER, KIND=NAME or KIND=DEVICE")]
     [TestCase("generic-resources", "tty=/etc/passwd", "expected KIND=NUMBER, KIND=NAME or KIND=DEVICE")]
+    [TestCase("socket", "unix://", "a Unix socket path must have 1 to 107 characters")]
     [TestCase("runtime", "podman", "--runtime: 'podman': expected one of auto, docker, process")]
     [TestCase("runtime", "docker,process", "--runtime: 'docker,process': expected one of auto, docker, process")]
     [TestCase("runtime", "1", "expected one of")]

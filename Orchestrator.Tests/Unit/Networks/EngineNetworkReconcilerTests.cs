@@ -100,7 +100,7 @@ public sealed class EngineNetworkReconcilerTests : IAsyncDisposable
     {
         await Eventually.True("the runtime is told", () => _runtime.KeptNetworks.Count == times);
         Assert.That(
-            _runtime.KeptNetworks.Last().Select(network => $"{network.Name} {network.ForeignDriver} {network.ConfigFrom} "
+            _runtime.KeptNetworks.Last().Select(network => $"{network.Name} {network.EngineDriver} {network.ConfigFrom} "
                 + string.Join(',', network.Options.Select(option => $"{option.Key}={option.Value}"))),
             Is.EqualTo(networks));
     }

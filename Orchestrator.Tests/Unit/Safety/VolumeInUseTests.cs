@@ -1,6 +1,5 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Volumes;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;

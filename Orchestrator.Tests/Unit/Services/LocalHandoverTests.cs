@@ -34,7 +34,7 @@ internal sealed class LocalHandoverTests
     {
         var (cluster, next) = Stopping();
         var third = Prepare(cluster, next.ServiceId);
-        Assert.That(third.IsReleased, Is.False);
+        Assert.That(third.MayStart, Is.False);
         cluster.Report(cluster.State.Task(next.Restart!.Replaces)!, TaskState.Shutdown);
         cluster.Plane.Settle();
         Assert.That(cluster.State.Task(third.Id), Has.Property("Desired").EqualTo(TaskState.Ready).And.Property("StartsAfter").EqualTo(next.Id));

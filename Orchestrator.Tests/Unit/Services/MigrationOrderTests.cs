@@ -1,4 +1,3 @@
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
@@ -38,7 +37,7 @@ public sealed class MigrationOrderTests
             plane.Report(task, TaskState.Failed);
         plane.Advance(TimeSpan.FromMinutes(1));
         plane.Settle();
-        Assert.That(plane.Wanted(app).Single().IsReleased, Is.False);
+        Assert.That(plane.Wanted(app).Single().MayStart, Is.False);
         plane.Converge();
         Assert.That(plane.Running(app), Has.Length.EqualTo(1));
     }

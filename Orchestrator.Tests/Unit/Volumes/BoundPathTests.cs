@@ -50,7 +50,7 @@ internal sealed class BoundPathTests
     public async Task A_drain_warns_and_the_task_waits_for_its_node()
     {
         await _shop.DeployAsync(Database);
-        Assert.That(VolumeFailover.IsPinned(Cluster.State, Cluster.Plane.Running(_shop.IdOf("db")).Single()));
+        Assert.That(VolumeFailover.IsPinnedByData(Cluster.State, Cluster.Plane.Running(_shop.IdOf("db")).Single()));
         Assert.That(await _shop.SucceedAsync("node drain -d b"), Does.Contain("path /srv/shop/pg is on node b").And.Contain("will wait"));
         Assert.That(Cluster.ReasonOf(_shop.IdOf("db")), Does.StartWith("path /srv/shop/pg is on node b, which is drained"));
         Cluster.Set(Availability.Active, "b");
@@ -185,10 +185,10 @@ internal sealed class BoundPathTests
         await old.DeployAsync(Database, Archiver);
         Assert.That(old.Cluster.Plane.Running(old.IdOf("db")).Single().Id, Is.EqualTo(task.Id));
         Assert.That(old.NodesOf("wal"), Is.EqualTo(old.NodesOf("db")).And.Not.EqualTo("b"));
-        Assert.That(VolumeFailover.IsPinned(old.Cluster.State, task), Is.False);
+        Assert.That(VolumeFailover.IsPinnedByData(old.Cluster.State, task), Is.False);
 
         await old.SucceedAsync($"volume reset --node {task.NodeId} ./pg");
-        Assert.That(VolumeFailover.IsPinned(old.Cluster.State, task));
+        Assert.That(VolumeFailover.IsPinnedByData(old.Cluster.State, task));
     }
 
     [Test]

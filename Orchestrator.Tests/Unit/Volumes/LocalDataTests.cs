@@ -16,6 +16,6 @@ internal sealed class LocalDataTests
         await shop.DeployAsync($"web: volumes: [{mount}]");
         var (state, task) = (shop.Cluster.State, shop.Cluster.Plane.Running(shop.IdOf("web")).Single());
         Assert.That(LocalData.KindOf(state, task), Is.EqualTo(expected));
-        Assert.That(VolumeFailover.IsPinned(state, task), Is.EqualTo(expected == LocalDataKind.Bound));
+        Assert.That(VolumeFailover.IsPinnedByData(state, task), Is.EqualTo(expected == LocalDataKind.Bound));
     }
 }

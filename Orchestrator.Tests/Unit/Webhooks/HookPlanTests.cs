@@ -142,7 +142,7 @@ public sealed class HookPlanTests
         Assert.That(Run(), Is.EqualTo("1-0"));
         Assert.That(RunLater(), Is.EqualTo("1-0"));
         Assert.That(RunLater(), Is.EqualTo("1-0 2-0 4-0"), "after three tries the others are tried");
-        Assert.That(progress.Deferred.Single(), Has.Property("Subject").EqualTo("bad").And.Property("Tries").EqualTo(3));
+        Assert.That(progress.Deferred.Single(), Has.Property("Subject").EqualTo("bad").And.Property("Attempts").EqualTo(3));
 
         AddEvents("bad", "a");
         Assert.That(Run(), Is.EqualTo("6-0"), "what is of the same object waits");

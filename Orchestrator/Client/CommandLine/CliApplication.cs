@@ -57,7 +57,7 @@ public static class CliApplication
             return RunAsync(build(), found, options, context, ct);
         if (found.Depth == 0 && found.Args.Count > 0
             && context.HostCommands.FirstOrDefault(host => host.Name == found.Args[0]) is { } command)
-            return RunHostAsync(command, found.Args.Skip(1).ToList(), options.Help, context, ct);
+            return RunHostCommandAsync(command, found.Args.Skip(1).ToList(), options.Help, context, ct);
         return Task.FromResult(CommandFinder.ShowGroup(found, context));
     }
 
@@ -122,7 +122,7 @@ public static class CliApplication
         }
     }
 
-    private static Task<int> RunHostAsync(
+    private static Task<int> RunHostCommandAsync(
         Command command, List<string> words, bool help, CliContext context, CancellationToken ct)
     {
         var path = command.Name;

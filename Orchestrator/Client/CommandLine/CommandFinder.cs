@@ -29,15 +29,15 @@ internal static class CommandFinder
     /// <summary>Prints a group's help or the top-level help. An unknown word is an error.</summary>
     public static int ShowGroup(FoundCommand found, CliContext context)
     {
-        var hosts = found.Depth == 0 ? context.HostCommands.ToList() : [];
+        var hostCommands = found.Depth == 0 ? context.HostCommands.ToList() : [];
         if (found.Args.Count == 0 || found.Args[0] is "--help" or "-h" or "help")
         {
-            HelpWriter.WriteGroup(context.Out, found, hosts);
+            HelpWriter.WriteGroup(context.Out, found, hostCommands);
             return ExitCode.Ok;
         }
         var typed = found.Args[0];
         var known = found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name)
-            .Concat(hosts.Where(host => !host.Hidden).Select(host => host.Name));
+            .Concat(hostCommands.Where(host => !host.Hidden).Select(host => host.Name));
         var prefix = found.Path.Length == 0 ? "swarmnet" : $"swarmnet {found.Path}";
         throw CliException.Usage(
             $"unknown {(typed.StartsWith('-') ? "flag" : "command")}: {prefix} {typed}",

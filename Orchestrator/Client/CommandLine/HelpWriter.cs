@@ -24,7 +24,7 @@ internal static class HelpWriter
         return ExitCode.Ok;
     }
 
-    public static void WriteGroup(TextWriter output, FoundCommand found, IReadOnlyList<Command> hosts)
+    public static void WriteGroup(TextWriter output, FoundCommand found, IReadOnlyList<Command> hostCommands)
     {
         var entry = found.Entry;
         var path = found.Path.Length == 0 ? "swarmnet" : $"swarmnet {found.Path}";
@@ -37,7 +37,7 @@ internal static class HelpWriter
         if (found.Depth == 0)
             WriteRows(output, "Everyday commands:", CommonHelp.Commands
                 .Select(name => KeyValuePair.Create(name, CommandFinder.Find(entry, name.Split(' ')).Entry.Summary)));
-        foreach (var topic in TopicsOf(found, hosts))
+        foreach (var topic in TopicsOf(found, hostCommands))
             WriteRows(output, $"{topic.Key}:", topic.Select(child => KeyValuePair.Create(child.Name, child.Summary)));
         if (found.Depth == 0)
         {
@@ -61,7 +61,7 @@ internal static class HelpWriter
 
     /// <returns>the visible commands of a group, keyed by heading</returns>
     public static IEnumerable<IGrouping<string, CommandEntry>> TopicsOf(
-        FoundCommand group, IEnumerable<Command> hosts) => hosts
+        FoundCommand group, IEnumerable<Command> hostCommands) => hostCommands
         .Select(host => new CommandEntry(host.Name, host.Description ?? "", CommandTopic.Host) { Hidden = host.Hidden })
         .Concat(group.Entry.Children)
         .Where(child => !child.Hidden)

@@ -7,8 +7,8 @@ namespace Orchestrator.Client.CommandLine;
 /// <summary>Generates one man page from the help of all commands.</summary>
 internal static class ManualPage
 {
-    /// <param name="hosts">the commands that the executable adds, such as <c>daemon</c></param>
-    public static void Write(TextWriter output, string version, CommandEntry root, IEnumerable<Command> hosts)
+    /// <param name="hostCommands">the commands that the executable adds, such as <c>daemon</c></param>
+    public static void Write(TextWriter output, string version, CommandEntry root, IEnumerable<Command> hostCommands)
     {
         output.WriteLine($".TH SWARMNET 1 \"\" \"swarmnet {version}\" \"User Commands\"");
         output.WriteLine(".SH NAME");
@@ -18,7 +18,7 @@ internal static class ManualPage
         output.WriteLine("[\\fB\\-H\\fR \\fIADDRESS\\fR] \\fICOMMAND\\fR [\\fIOPTION\\fR...] [\\fIARGUMENT\\fR...]");
         WriteRows(output, "OPTIONS", HelpWriter.Globals);
         output.WriteLine(".SH COMMANDS");
-        foreach (var host in hosts.Where(host => !host.Hidden))
+        foreach (var host in hostCommands.Where(host => !host.Hidden))
             WriteCommand(output, host, host.Name);
         WriteEntries(output, root, []);
         WriteRows(output, "EXIT STATUS", HelpWriter.ExitCodes);

@@ -30,7 +30,7 @@ internal static class ProgressEvaluator
             .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
             .OrderBy(group => group.Key, StringComparer.Ordinal)
             .Select(DesiredTaskFirst)
-            .ToLookup(tasks => IsCurrent(tasks[0]));
+            .ToLookup(tasks => OccupiesSlot(tasks[0]));
         var current = slots[true].ToList();
         var total = service.IsGlobal ? current.Count : service.Desired;
         var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
@@ -45,7 +45,7 @@ internal static class ProgressEvaluator
                 + service.Outdated.Count(task => IsActive(service, task)),
         };
 
-        bool IsCurrent(ObservedTask first) =>
+        bool OccupiesSlot(ObservedTask first) =>
             service.IsJob || IsDesired(first) || (HasEnded(service, first) && !replaced.Contains(first.Slot));
     }
 

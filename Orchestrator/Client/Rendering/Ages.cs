@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Orchestrator.Client.Rendering;
 
 /// <summary>Formats durations in words, as docker does.</summary>

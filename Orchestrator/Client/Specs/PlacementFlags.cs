@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orchestrator.Client.Syntax;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Specs;

@@ -74,9 +74,9 @@ internal static class SpecBuilder
     {
         await PodFlags.UpdateAsync(run, spec, ct);
         // The flags edit the main container, so the one that --container selects takes its position meanwhile.
-        var member = PodFlags.Selected(run, spec);
-        if (member is not null)
-            PodFlags.Swap(spec, member);
+        var selected = PodFlags.Selected(run, spec);
+        if (selected is not null)
+            PodFlags.Swap(spec, selected);
         var container = spec.Container();
         container.Image = run.Text("--image") ?? container.Image;
         if (run.Text("--args") is { } args)
@@ -90,8 +90,8 @@ internal static class SpecBuilder
         PolicyFlags.Apply(run, spec);
         await NetworkFlags.UpdateAsync(run, spec, ct);
         await FileFlags.UpdateAsync(run, spec, ct);
-        if (member is not null)
-            PodFlags.Swap(spec, member);
+        if (selected is not null)
+            PodFlags.Swap(spec, selected);
     }
 
     private static EnvironmentSyntax Environment(Invocation run) =>

@@ -58,7 +58,7 @@ public static class StackPlanner
         {
             Builds = input.Builds, IsBuildDeployed = input.IsBuildDeployed,
         };
-        root.Close();
+        root.ReportUnknownKeys();
         ImmutableArray<PlannedService> planned =
             [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Enabled[key], stack))];
         SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);

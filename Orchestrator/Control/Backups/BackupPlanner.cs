@@ -55,21 +55,21 @@ public static class BackupPlanner
         Func<string, bool> hasWorker)
     {
         var transitions = new RunTransitions(state, run, now);
-        var members = transitions.Members;
+        var runs = transitions.Runs;
         // An error is first copied to all runs (below), which stops their steps. The group fails once these have ended.
-        if (members.All(member => member.Error.Length > 0))
-            return members.Any(member => hasWorker(member.Id)) ? [] : transitions.Fail(run.Error);
-        var isStopping = members.All(member => member.Phase == BackupPhase.Stopping);
-        var error = ErrorOf(members, isStopping, now);
+        if (runs.All(entry => entry.Error.Length > 0))
+            return runs.Any(entry => hasWorker(entry.Id)) ? [] : transitions.Fail(run.Error);
+        var isStopping = runs.All(entry => entry.Phase == BackupPhase.Stopping);
+        var error = ErrorOf(runs, isStopping, now);
         if (transitions.WasResumedEarly)
             error ??= Suspensions.ResumedError;
         var isWaitingBackup = !run.IsRestore && IsWaitingToStop(run);
-        if (isWaitingBackup && members.Any(member => restoring.Contains(member.Subject)))
+        if (isWaitingBackup && runs.Any(entry => restoring.Contains(entry.Subject)))
             error ??= "cancelled for a restore, while it waited to stop the tasks";
         if (error is not null)
-            return [.. members.Select(member => Change.Update(member with { Error = error }))];
+            return [.. runs.Select(entry => Change.Update(entry with { Error = error }))];
         // A waiting backup has yielded the repository, and another backup's pruning would lock it during the downtime.
-        if (isWaitingBackup && members.Any(member => IsRepositoryBusy(member, started)))
+        if (isWaitingBackup && runs.Any(entry => IsRepositoryBusy(entry, started)))
             return [];
         if (isStopping)
             return transitions.StopTasks();
@@ -83,19 +83,19 @@ public static class BackupPlanner
     }
 
     /// <summary>The first error or timeout in a group. A run that waits for the others' transfers has none.</summary>
-    private static string? ErrorOf(BackupRun[] members, bool areAllStopping, DateTimeOffset now) =>
-        Array.Find(members, member => member.Error.Length > 0)?.Error ?? members
-            .Where(member => areAllStopping || member.Phase != BackupPhase.Stopping)
-            .Select(member => TimeoutError(member, members.Max(other => other.PhaseStartedAt), now))
+    private static string? ErrorOf(BackupRun[] runs, bool areAllStopping, DateTimeOffset now) =>
+        Array.Find(runs, entry => entry.Error.Length > 0)?.Error ?? runs
+            .Where(entry => areAllStopping || entry.Phase != BackupPhase.Stopping)
+            .Select(entry => TimeoutError(entry, runs.Max(other => other.PhaseStartedAt), now))
             .FirstOrDefault(text => text is not null);
 
     private static ImmutableArray<Change> TryAdmit(
         StateSnapshot state, BackupRun run, RunTransitions transitions, BackupRun[] started, DateTimeOffset now)
     {
         // Forming a group is the expensive part, and most queued runs wait.
-        var group = ReasonToStayQueued(run, started) is null ? RunGroups.Create(state, run, now) : transitions.Members;
+        var group = ReasonToStayQueued(run, started) is null ? RunGroups.Create(state, run, now) : transitions.Runs;
         var reason = BackupOrder.ReasonToWait(state, group)
-            ?? group.Select(member => ReasonToStayQueued(member, started)).FirstOrDefault(text => text is not null);
+            ?? group.Select(entry => ReasonToStayQueued(entry, started)).FirstOrDefault(text => text is not null);
         return reason is null ? transitions.Admit(group) : transitions.Wait(reason);
     }
 

@@ -37,10 +37,10 @@ public static class CommandTargets
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         var group = ServiceReach.Closure(
-            service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sharers(state, member)));
-        var specs = group.SelectMany(member => ServiceReach.SpecsInUse(state, member)).ToArray();
+            service, linked => ServiceReach.Sources(state, linked).Concat(ServiceReach.Sharers(state, linked)));
+        var specs = group.SelectMany(linked => ServiceReach.SpecsInUse(state, linked)).ToArray();
         return specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null))
-            .Concat(group.SelectMany(member => state.TasksOf(member.Id).Values)
+            .Concat(group.SelectMany(linked => state.TasksOf(linked.Id).Values)
                 .Where(other => !other.Status.State.IsTerminal())
                 .SelectMany(other => ServiceReach.NeedsOnNode(state, other)))
             .Select(need => need.Kind).Concat(specs.Select(spec => state.AccountOf(spec)?.Id).OfType<string>());

@@ -10,9 +10,9 @@ internal static class DataLossCheck
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
-        var isInSet = run.Group.Length > 0;
+        var isInGroup = run.Group.Length > 0;
         if (run.AcceptsData || run.Lineage != copy.Lineage
-            || (isInSet && node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) != true))
+            || (isInGroup && node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) != true))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
             .Where(past => past.Phase == BackupPhase.Succeeded && (past.BytesDone > 0 || past.AcceptsData))
@@ -23,7 +23,7 @@ internal static class DataLossCheck
         if (run.Member is null && copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
             request = request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) };
         // A cache that is rebuilt at each start would invalidate all volumes saved with it, so it must have halved too.
-        if (isInSet)
+        if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
         // Also after a change of the command, since the new one may fail without an exit code.
         var isComparable = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty;

@@ -25,7 +25,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     /// <exception cref="StorageException">no snapshot fits, or its set cannot be restored whole</exception>
     public BackupRun[] Decide()
     {
-        var snapshot = run.Snapshot.Length > 0 ? Named() : Default();
+        var snapshot = run.Snapshot.Length > 0 ? RequestedSnapshot() : DefaultSnapshot();
         if (run.Snapshot.Length == 0)
             RequireUnambiguous(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
@@ -71,7 +71,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             && both.Any(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0);
     }
 
-    private ResticSnapshot Named() =>
+    private ResticSnapshot RequestedSnapshot() =>
         history.SnapshotsOf(run.Source).Where(s => SnapshotNames.BelongsTo(s, run)).ToArray() switch
         {
             [var only] => only,
@@ -80,7 +80,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             _ => throw StorageException.Conflict($"several snapshots begin with {run.Snapshot}: give more of the ID"),
         };
 
-    private ResticSnapshot Default() => history.DefaultOf(run.Source) ?? throw StorageException.Conflict(
+    private ResticSnapshot DefaultSnapshot() => history.DefaultOf(run.Source) ?? throw StorageException.Conflict(
         history.SnapshotsOf(run.Source) is [.., var newest]
             ? $"the repository has no good snapshot of volume {run.Source}: the newest "
                 + $"{history.DefectOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
@@ -160,7 +160,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             throw PartnerError(chosen, problem);
         return AsFileRestore(run) with
         {
-            Id = RunGroups.MemberId(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
+            Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id,
             Lineage = history.LineageOf(volume).AfterRestoreOf(match),
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },

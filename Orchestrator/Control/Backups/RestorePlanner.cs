@@ -145,13 +145,13 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
             throw StorageException.Conflict(
                 $"{CommandTargets.NoTask(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
-        return CanCopy(current, CommandTargets.Find(state, run, current))
+        return CanDuplicate(current, CommandTargets.Find(state, run, current))
             ? run with { NodeId = current.NodeId, LoadsNewCopy = true, CopiesFiles = true }
             : run;
     }
 
     /// <summary>A member passes the dump on to the others, so it must stay connected to them.</summary>
-    private bool CanCopy(Volume copy, ServiceTask writer)
+    private bool CanDuplicate(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
         var isSupported = state.Level >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores);

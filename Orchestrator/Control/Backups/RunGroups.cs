@@ -13,26 +13,26 @@ public static class RunGroups
     public const int MaxVolumes = 100;
 
     /// <returns>the first run, and then the others; only the run itself if it has no group</returns>
-    public static BackupRun[] MembersOf(StateSnapshot state, BackupRun run) => run.Group.Length == 0 ? [run] :
+    public static BackupRun[] RunsOf(StateSnapshot state, BackupRun run) => run.Group.Length == 0 ? [run] :
     [
         .. state.All(StoredKinds.BackupRuns).Values.Where(other => other.Group == run.Group)
             .OrderBy(other => !other.IsFirst).ThenBy(other => other.Volume, StringComparer.Ordinal),
     ];
 
-    public static string MemberId(BackupRun first, string volume) => $"{StableHash.Of($"{first.Id}/{volume}"):x16}";
+    public static string RunIdOf(BackupRun first, string volume) => $"{StableHash.Of($"{first.Id}/{volume}"):x16}";
 
     /// <summary>All runs of a group get the same error, so it names its volume.</summary>
-    public static string ErrorOf(BackupRun member, string error) =>
-        member.Group.Length == 0 ? error : $"volume {member.Volume}: {error}";
+    public static string ErrorOf(BackupRun entry, string error) =>
+        entry.Group.Length == 0 ? error : $"volume {entry.Volume}: {error}";
 
     /// <summary>A backup without this volume would become the default of a restore, and hide the whole sets.</summary>
     /// <returns>a sibling that has been saved in a set, but has no copy beside the others now; or null</returns>
-    public static string? MissingFrom(StateSnapshot state, BackupRun[] members, SnapshotHistory history)
+    public static string? MissingFrom(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
-        if (members[0].IsRestore || SnapshotNames.KindOf(members[0]) != SnapshotNames.Stop)
+        if (runs[0].IsRestore || SnapshotNames.KindOf(runs[0]) != SnapshotNames.Stop)
             return null;
-        var (catalog, ns) = (new BackupCatalog(state), members[0].Namespace);
-        var names = Array.ConvertAll(members, member => member.Volume);
+        var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
+        var names = Array.ConvertAll(runs, entry => entry.Volume);
         var siblings = new VolumeSiblings(state, ns);
         // The runs do not suffice: a restored cluster state lacks the later ones.
         var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
@@ -56,17 +56,17 @@ public static class RunGroups
     {
         if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop
             || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
-            return MembersOf(state, run);
+            return RunsOf(state, run);
         var catalog = new BackupCatalog(state);
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(copy);
         if (siblings.Count == 0)
             return [run];
         if (state.Level < Formats.DataSafety)
             return [run.WithWarning($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
-        return [.. siblings.Select(RunOf).Prepend(run).Select(member => member with { Group = run.Id })];
+        return [.. siblings.Select(RunOf).Prepend(run).Select(entry => entry with { Group = run.Id })];
 
         BackupRun RunOf(string volume) => catalog.BackupsOf(run.Namespace, volume).FirstOrDefault(
                 next => next is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop })
-            ?? BackupScheduler.NewRun(catalog.PolicyOf(run.Namespace, volume)!, volume, MemberId(run, volume), now);
+            ?? BackupScheduler.NewRun(catalog.PolicyOf(run.Namespace, volume)!, volume, RunIdOf(run, volume), now);
     }
 }

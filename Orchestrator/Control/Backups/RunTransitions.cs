@@ -21,12 +21,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private readonly VolumeDraft _draft = new(state, now);
 
-    public BackupRun[] Members => field ??= RunGroups.MembersOf(state, run);
+    public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
     /// <summary>The node has started the tasks again before all snapshots of the backup were saved.</summary>
     public bool WasResumedEarly => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
-        && Members.Any(member => member.Snapshot.Length == 0)
-        && Members.SelectMany(ActiveOf).Any(copy => copy.Hold is { IsBroken: true });
+        && Runs.Any(entry => entry.Snapshot.Length == 0)
+        && Runs.SelectMany(ActiveOf).Any(copy => copy.Hold is { IsBroken: true });
 
     private Volume? LoadingCopy => Array.Find(ActiveOf(run), copy => DumpLoads.IsLoading(copy) && IsHeldBy(copy, run));
 
@@ -48,18 +48,18 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     public ImmutableArray<Change> Wait(string reason) =>
-        [.. Members.Where(m => m.Waiting != reason).Select(m => Change.Update(m with { Waiting = reason }))];
+        [.. Runs.Where(m => m.Waiting != reason).Select(m => Change.Update(m with { Waiting = reason }))];
 
-    /// <param name="members">from <see cref="RunGroups.Create"/></param>
-    public ImmutableArray<Change> Admit(BackupRun[] members)
+    /// <param name="runs">from <see cref="RunGroups.Create"/></param>
+    public ImmutableArray<Change> Admit(BackupRun[] runs)
     {
         if (run.Member is not null)
             return AssignMember();
-        if (members.Length > RunGroups.MaxVolumes)
+        if (runs.Length > RunGroups.MaxVolumes)
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
-        if (ConflictingHold(members) is { } reason)
+        if (ConflictingHold(runs) is { } reason)
             return Wait(reason);
-        if (Array.Find(members, member => ActiveOf(member).Length > 1) is { } several)
+        if (Array.Find(runs, entry => ActiveOf(entry).Length > 1) is { } several)
             return Fail(MultipleCopiesError(several.Volume));
         // A volume's backup and a dump for the running task use the active copy's node. Other restores have their own.
         var node = run.NodeId;
@@ -71,27 +71,27 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
                 return Fail(problem);
             node = copy.NodeId;
         }
-        foreach (var member in members)
-            VolumeHolds.Mark(_draft, ActiveOf(member), HoldOf(member));
+        foreach (var entry in runs)
+            VolumeHolds.Mark(_draft, ActiveOf(entry), HoldOf(entry));
         // A restore has a group only once its snapshots are chosen.
         return run is { IsRestore: true, Group.Length: > 0 }
-            ? BeginDownload(members)
-            : Enter(BackupPhase.Preparing, members.Select(member => member with { NodeId = node }));
+            ? BeginDownload(runs)
+            : Enter(BackupPhase.Preparing, runs.Select(entry => entry with { NodeId = node }));
     }
 
     /// <summary>Call it once all runs of the group are in the phase <see cref="BackupPhase.Stopping"/>.</summary>
     public ImmutableArray<Change> StopTasks()
     {
-        if (Members.Select(CopyProblemOf).FirstOrDefault(problem => problem is not null) is { } error)
+        if (Runs.Select(CopyProblemOf).FirstOrDefault(problem => problem is not null) is { } error)
             return Fail(error);
-        if (ConflictingHold(Members) is { } reason)
+        if (ConflictingHold(Runs) is { } reason)
             return Wait(reason);
-        Volume[] active = [.. Members.SelectMany(ActiveOf)];
+        Volume[] active = [.. Runs.SelectMany(ActiveOf)];
         if (active.Any(copy => copy.Hold is not { StopsTasks: true }))
             return BeginStop(active);
         if (!run.IsRestore)
             return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
-                ? Regroup() ?? Enter(BackupPhase.Saving, Members)
+                ? Regroup() ?? Enter(BackupPhase.Saving, Runs)
                 : [];
         // A restore also evicts the suspended tasks, which must start again on the new copy.
         // A task on a lost node can only write to the copy that becomes stale.
@@ -102,10 +102,10 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
             return evictions;
         if (run.LoadsNewCopy)
-            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Members) : BeginLoad();
-        foreach (var member in Members)
-            VolumeSwitch.Complete(_draft, TargetOf(member)!, ActiveOf(member));
-        return EndRestore(Members);
+            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginLoad();
+        foreach (var entry in Runs)
+            VolumeSwitch.Complete(_draft, NewCopyOf(entry)!, ActiveOf(entry));
+        return EndRestore(Runs);
     }
 
     /// <summary>In the phase <see cref="BackupPhase.Starting"/>.</summary>
@@ -121,11 +121,11 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
     public ImmutableArray<Change> EndSaving() =>
-        Members.All(member => member.Snapshot.Length > 0) ? Release(BackupPhase.Pruning, Members) : [];
+        Runs.All(entry => entry.Snapshot.Length > 0) ? Release(BackupPhase.Pruning, Runs) : [];
 
     /// <summary>Advances the run after the restic step of its current phase has ended.</summary>
     /// <param name="listings">from <see cref="StepPlan"/></param>
-    public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
+    public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
         // Two failures restart the backup instead of ending it: a member's failed dump, and data that was emptied.
         if (run.Member is not null && new MemberRun(state, run).Retry(result) is { } retry)
@@ -145,22 +145,22 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
             BackupPhase.Precopying =>
                 Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
-            BackupPhase.Saving when Members.Length > 1 => [Change.Update(done)],
+            BackupPhase.Saving when Runs.Length > 1 => [Change.Update(done)],
             BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
             BackupPhase.Restoring when run.CopiesFiles =>
                 CopyProblemOf(run) is { } problem ? Fail(problem) : BeginLoad(),
             BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
             BackupPhase.Importing => EndRestore([done]),
-            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Members.Select(Pruned)),
+            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Runs.Select(Pruned)),
             _ => throw new UnreachableException(),
         };
 
-        BackupRun Pruned(BackupRun member)
+        BackupRun Pruned(BackupRun entry)
         {
-            var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
+            var listed = listings.Where(item => item.Volume == entry.Volume).SelectMany(item => item.Result.Snapshots);
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
                 .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
-            return member.WithWarning(result.Warning)
+            return entry.WithWarning(result.Warning)
                 with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
         }
     }
@@ -171,13 +171,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// </summary>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
         ? Release(BackupPhase.Succeeded,
-            Members.Select(m => m.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
-        : Release(BackupPhase.Failed, Members.Select(m => m with { Error = error }));
+            Runs.Select(m => m.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
+        : Release(BackupPhase.Failed, Runs.Select(m => m with { Error = error }));
 
-    private static VolumeHold HoldOf(BackupRun member) => new()
+    private static VolumeHold HoldOf(BackupRun entry) => new()
     {
-        Table = Table.BackupRuns, Operation = member.IsFirst ? member.Id : member.Group,
-        Reason = member.IsRestore ? "being restored" : "being backed up",
+        Table = Table.BackupRuns, Operation = entry.IsFirst ? entry.Id : entry.Group,
+        Reason = entry.IsRestore ? "being restored" : "being backed up",
     };
 
     /// <summary>The data was emptied, so the backup starts again with a new lineage.</summary>
@@ -208,7 +208,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail(error);
         next = next with { Error = RunGroups.ErrorOf(run, error) };
         // The planner ends a group after the steps of its other runs.
-        return Members.Length > 1 ? [Change.Update(next)] : Release(BackupPhase.Failed, [next]);
+        return Runs.Length > 1 ? [Change.Update(next)] : Release(BackupPhase.Failed, [next]);
     }
 
     private ImmutableArray<Change> BeginStop(Volume[] active)
@@ -217,14 +217,14 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Wait($"the job {state.NameOf(job)} is using the volume");
         var hold = HoldOf(run);
         if (!run.IsRestore && state.Level >= Formats.DataSafety)
-            hold = hold with { MaxDowntime = Members.Min(member => member.Settings.MaxDowntime) };
+            hold = hold with { MaxDowntime = Runs.Min(entry => entry.Settings.MaxDowntime) };
         var stop = VolumeHolds.Stop(
             state, _draft, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
         if (stop.Waiting is { } reason)
             return Wait(reason);
         return Regroup() ??
         [
-            .. Members.Select(member => Change.Update(member with { StoppedAt = now, Waiting = "" })),
+            .. Runs.Select(entry => Change.Update(entry with { StoppedAt = now, Waiting = "" })),
             .. _draft.Changes, .. stop.Changes,
         ];
     }
@@ -236,87 +236,87 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (run.IsRestore || state.Level < Formats.DataSafety)
             return null;
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveOf(run)[0]);
-        return siblings.Except(Members.Select(member => member.Volume)).Any()
+        return siblings.Except(Runs.Select(entry => entry.Volume)).Any()
             ? Release(
-                BackupPhase.Queued, Members.Select(m => m with { Group = "", StoppedAt = null, Warning = "" }))
+                BackupPhase.Queued, Runs.Select(m => m with { Group = "", StoppedAt = null, Warning = "" }))
             : null;
     }
 
     private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
     {
-        if (ActiveOf(run) is [var active] && RunGroups.MissingFrom(state, Members, history) is { } missing)
+        if (ActiveOf(run) is [var active] && RunGroups.MissingFrom(state, Runs, history) is { } missing)
             return Fail($"volume {missing} must be saved in the same stop, but is not on node {active.Hostname}: "
                 + "restore it, start its service, or remove its backup policy");
         var catalog = new BackupCatalog(state);
         List<BackupRun> prepared = [];
         List<string> warnings = [];
-        foreach (var member in run.Member is null ? Members : [new MemberRun(state, run).WithLineage(history)])
-            prepared.Add(Prepare(member, history, catalog, warnings));
+        foreach (var entry in run.Member is null ? Runs : [new MemberRun(state, run).WithLineage(history)])
+            prepared.Add(Prepare(entry, history, catalog, warnings));
         return Enter(
             SnapshotNames.KindOf(run) == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
-            prepared.Select(member => member.WithWarning(string.Join("; ", warnings.Distinct()))));
+            prepared.Select(entry => entry.WithWarning(string.Join("; ", warnings.Distinct()))));
     }
 
     /// <summary>Sets the parent snapshot and the lineage of one volume's backup, and adds its warnings.</summary>
-    private BackupRun Prepare(BackupRun member, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
+    private BackupRun Prepare(BackupRun entry, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
         var kind = SnapshotNames.KindOf(run);
-        var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
-        if (listed.IsNewRepository && catalog.BackupsOf(run.Namespace, member.Volume).Any(earlier =>
+        var (repository, listed) = (entry.Settings.Repository, history.ListingOf(entry.Volume)!.Result);
+        if (listed.IsNewRepository && catalog.BackupsOf(run.Namespace, entry.Volume).Any(earlier =>
                 earlier.Phase == BackupPhase.Succeeded && earlier.Settings.Repository.Location == repository.Location))
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
         var lineage = "";
-        Volume?[] copies = run.Member is null ? [.. ActiveOf(member)] : [new MemberRun(state, member).Copy];
+        Volume?[] copies = run.Member is null ? [.. ActiveOf(entry)] : [new MemberRun(state, entry).Copy];
         if (copies is [{ } copy])
         {
-            lineage = member.AcceptsData ? copy.Lineage : history.LineageOf(member.Volume).Accepted(copy, repository);
+            lineage = entry.AcceptsData ? copy.Lineage : history.LineageOf(entry.Volume).Accepted(copy, repository);
             if (lineage != copy.Lineage)
-                warnings.Add(ReplacedWarning(member));
+                warnings.Add(ReplacedWarning(entry));
             if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
                 warnings.Add(unsaved);
         }
-        var related = history.SnapshotsOf(member.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
+        var related = history.SnapshotsOf(entry.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
         if (related is [.., var newest] && history.Owners.HasDiverged(newest))
             warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
                 + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
         var parent = related.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == kind);
-        return member with
+        return entry with
         {
             Parent = parent?.Id ?? "", Lineage = lineage,
             IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Level >= Formats.DataSafety,
         };
     }
 
-    private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
+    private static string ReplacedWarning(BackupRun entry) => RunGroups.ErrorOf(entry,
         $"{ReleasedTexts.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
         + "or accept the current data with swarmnet volume backup --accept "
-        + BackupCatalog.Arguments(member.Namespace, member.Volume));
+        + BackupCatalog.Arguments(entry.Namespace, entry.Volume));
 
     private ImmutableArray<Change> BeginRestore(SnapshotHistory history)
     {
-        BackupRun[] members;
+        BackupRun[] runs;
         try
         {
-            members = new RestoreChoice(state, run, history).Decide();
+            runs = new RestoreChoice(state, run, history).Decide();
         }
         catch (StorageException e)
         {
             return Fail(e.Message);
         }
-        if (members[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
-            return Enter(BackupPhase.Importing, members);
+        if (runs[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
+            return Enter(BackupPhase.Importing, runs);
         // A group takes all its holds at once, so that two operations cannot wait for each other.
-        return members.Length > 1 ? Release(BackupPhase.Queued, members) : BeginDownload(members);
+        return runs.Length > 1 ? Release(BackupPhase.Queued, runs) : BeginDownload(runs);
     }
 
-    private ImmutableArray<Change> BeginDownload(BackupRun[] members)
+    private ImmutableArray<Change> BeginDownload(BackupRun[] runs)
     {
         if (state.Node(run.NodeId!.Value) is not { } node)
             return Fail("the node was removed");
-        foreach (var member in members)
-            VolumeSwitch.Begin(_draft, EngineNames.Of(member.Namespace, member.Volume), node, HoldOf(member));
-        return Enter(members[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, members);
+        foreach (var entry in runs)
+            VolumeSwitch.Begin(_draft, EngineNames.Of(entry.Namespace, entry.Volume), node, HoldOf(entry));
+        return Enter(runs[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
     }
 
     private ImmutableArray<Change> BeginLoad()
@@ -327,24 +327,24 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var scratch = run.UsesScratchService ? ScratchServices.Create(state, run, now) : [];
         if (run.UsesScratchService && scratch.IsEmpty)
             return Fail($"no service writes to volume {run.Source} any more");
-        DumpLoads.Begin(_draft, TargetOf(run)!, earlier.SingleOrDefault(), run.CopiesFiles);
+        DumpLoads.Begin(_draft, NewCopyOf(run)!, earlier.SingleOrDefault(), run.CopiesFiles);
         return Enter(BackupPhase.Starting, [run]).AddRange(scratch);
     }
 
-    private ImmutableArray<Change> EndRestore(BackupRun[] members)
+    private ImmutableArray<Change> EndRestore(BackupRun[] runs)
     {
-        foreach (var member in members)
-            if (member.Lineage.Length > 0 && ActiveOf(member) is [var copy] && copy.NodeId == member.NodeId)
-                _draft.Put(copy with { Origin = member.Lineage });
-        return Release(BackupPhase.Succeeded, members.Select(WithUndoAdvice));
+        foreach (var entry in runs)
+            if (entry.Lineage.Length > 0 && ActiveOf(entry) is [var copy] && copy.NodeId == entry.NodeId)
+                _draft.Put(copy with { Origin = entry.Lineage });
+        return Release(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
     }
 
-    private BackupRun WithUndoAdvice(BackupRun member)
+    private BackupRun WithUndoAdvice(BackupRun entry)
     {
-        var earlier = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/")
-            .Select(row => row.Value).FirstOrDefault(copy => IsHeldBy(copy, member) && IsReachable(copy)
-                && CopiesOf(member).Any(current => current.Key == copy.Key && current.IsStale));
-        return earlier is null || state.Level < Formats.Version05 ? member : member with
+        var earlier = state.Volumes.StartingWith($"{EngineNames.Of(entry.Namespace, entry.Volume)}/")
+            .Select(row => row.Value).FirstOrDefault(copy => IsHeldBy(copy, entry) && IsReachable(copy)
+                && CopiesOf(entry).Any(current => current.Key == copy.Key && current.IsStale));
+        return earlier is null || state.Level < Formats.Version05 ? entry : entry with
         {
             Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
                 + $"--node {earlier.Hostname} --copy {earlier.EngineName} {EngineNames.Arguments(earlier.Name)}",
@@ -352,54 +352,54 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     }
 
     /// <returns>why the copy that the run reads or fills is unusable; null if it is not</returns>
-    private string? CopyProblemOf(BackupRun member)
+    private string? CopyProblemOf(BackupRun entry)
     {
-        if (member.IsRestore)
-            return TargetOf(member) is { } target && IsReachable(target)
+        if (entry.IsRestore)
+            return NewCopyOf(entry) is { } target && IsReachable(target)
                 ? null
                 : "the node with the restored copy is unavailable";
-        return ActiveOf(member) is [var copy] && IsHeldBy(copy, member) && copy.NodeId == member.NodeId
+        return ActiveOf(entry) is [var copy] && IsHeldBy(copy, entry) && copy.NodeId == entry.NodeId
             ? ProblemOf(state.Node(copy.NodeId), copy.Hostname)
             : "the volume was replaced during the backup";
     }
 
-    private IReadOnlyList<Volume> CopiesOf(BackupRun member) =>
-        member.IsCluster ? [] : _draft.CopiesOf(EngineNames.Of(member.Namespace, member.Volume));
+    private IReadOnlyList<Volume> CopiesOf(BackupRun entry) =>
+        entry.IsCluster ? [] : _draft.CopiesOf(EngineNames.Of(entry.Namespace, entry.Volume));
 
-    private Volume[] ActiveOf(BackupRun member) => [.. CopiesOf(member).Where(copy => copy.IsActive)];
+    private Volume[] ActiveOf(BackupRun entry) => [.. CopiesOf(entry).Where(copy => copy.IsActive)];
 
-    private Volume? TargetOf(BackupRun member) =>
-        CopiesOf(member).FirstOrDefault(copy => copy.IsIncomplete && IsHeldBy(copy, member));
+    private Volume? NewCopyOf(BackupRun entry) =>
+        CopiesOf(entry).FirstOrDefault(copy => copy.IsIncomplete && IsHeldBy(copy, entry));
 
     private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
-    private string? ConflictingHold(BackupRun[] members) => members
-        .SelectMany(member => CopiesOf(member).Where(copy => !IsHeldBy(copy, member)))
+    private string? ConflictingHold(BackupRun[] runs) => runs
+        .SelectMany(entry => CopiesOf(entry).Where(copy => !IsHeldBy(copy, entry)))
         .Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null);
 
     /// <summary>Enters the phase, releases the group's holds, and completes or undoes the load of a dump.</summary>
-    private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> members)
+    private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> runs)
     {
         if (phase == BackupPhase.Failed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
-            members = members.Select(member => member.WithWarning(
+            runs = runs.Select(entry => entry.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data"));
         if (phase == BackupPhase.Failed && run.IsRestore && state.Level >= Formats.Version05)
-            members = members.Select(member => member with { FailedIn = run.Phase });
+            runs = runs.Select(entry => entry with { FailedIn = run.Phase });
         IEnumerable<Change> tasks = [];
         if (LoadingCopy is { } loading)
             tasks = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _draft, loading, now)
                 : DumpLoads.Undo(state, _draft, loading, now);
-        foreach (var copy in Members.SelectMany(m => CopiesOf(m).Where(copy => IsHeldBy(copy, m))).ToArray())
+        foreach (var copy in Runs.SelectMany(m => CopiesOf(m).Where(copy => IsHeldBy(copy, m))).ToArray())
             VolumeHolds.Release(_draft, copy);
         return Enter(phase, run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
-            ? members.Select(member => member with { Downtime = now - stopped })
-            : members).AddRange(tasks).AddRange(ScratchServices.Remove(state, run));
+            ? runs.Select(entry => entry with { Downtime = now - stopped })
+            : runs).AddRange(tasks).AddRange(ScratchServices.Remove(state, run));
     }
 
-    private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> members)
+    private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> runs)
     {
-        return [.. members.Select(ChangeOf), .. _draft.Changes];
+        return [.. runs.Select(ChangeOf), .. _draft.Changes];
 
         Change ChangeOf(BackupRun next)
         {

@@ -52,7 +52,7 @@ public static class SnapshotNames
 
     /// <summary>The partners come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
     /// <param name="copy">null for the cluster state</param>
-    public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] members)
+    public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] runs)
     {
         List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
         if (copy is not null)
@@ -62,8 +62,8 @@ public static class SnapshotNames
         if (run.AcceptsData)
             tags.Add(AcceptedTag);
         if (run.Group.Length > 0)
-            tags.Add($"{SetPrefix}{run.Group}/{members.Length}");
-        return [.. tags, .. members.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
+            tags.Add($"{SetPrefix}{run.Group}/{runs.Length}");
+        return [.. tags, .. runs.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
     }
 
     /// <summary>The run has saved the snapshot, or restores it. A run may know only a prefix of the id.</summary>

@@ -34,7 +34,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     private static readonly TimeSpan StoppedStallTimeout = TimeSpan.FromMinutes(2);
 
     private readonly BackupCatalog _catalog = new(state);
-    private readonly BackupRun[] _members = RunGroups.MembersOf(state, run);
+    private readonly BackupRun[] _runs = RunGroups.RunsOf(state, run);
     private readonly List<VolumeSnapshots> _listings = [];
 
     /// <summary>Valid after <see cref="Calls"/> has ended.</summary>
@@ -55,8 +55,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <exception cref="StorageException">the step cannot be executed</exception>
     public IEnumerable<StepCall> Calls() => (run.Phase switch
     {
-        BackupPhase.Preparing when run.IsRestore => ListMembers(ResticOperation.List).Concat(ListPartners()),
-        BackupPhase.Preparing => ListMembers(ResticOperation.Prepare),
+        BackupPhase.Preparing when run.IsRestore => ListGroup(ResticOperation.List).Concat(ListPartners()),
+        BackupPhase.Preparing => ListGroup(ResticOperation.Prepare),
         BackupPhase.Pruning => Prune(),
         _ => Transfer(),
     }).TakeWhile(_ => !HasFailed);
@@ -82,7 +82,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         var copy = run.IsCluster ? null : Copy;
         var request = Request(operation, run.IsRestore ? run.Source : run.Volume) with
         {
-            Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _members),
+            Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _runs),
             Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
             FileName = SnapshotNames.FileOf(run),
             Volume = copy is null || run.Member is not null ? null : VolumeReference.To(copy),
@@ -131,12 +131,12 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         ?? throw StorageException.Conflict("the volume was replaced meanwhile");
 
     /// <summary>Sequential, because two concurrent initializations would damage a repository.</summary>
-    private IEnumerable<StepCall> ListMembers(ResticOperation operation)
+    private IEnumerable<StepCall> ListGroup(ResticOperation operation)
     {
-        foreach (var member in _members)
+        foreach (var entry in _runs)
         {
-            var volume = run.IsRestore ? member.Source : member.Volume;
-            var call = new StepCall(member.Settings.Repository, Request(operation, volume));
+            var volume = run.IsRestore ? entry.Source : entry.Volume;
+            var call = new StepCall(entry.Settings.Repository, Request(operation, volume));
             yield return call;
             var result = call.Result;
             if (run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0
@@ -148,7 +148,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
                 result = older.Result with { Snapshots = [.. older.Result.Snapshots, .. result.Snapshots] };
             }
             _listings.Add(new(volume, call.Repository, result));
-            FailOn(result, member);
+            FailOn(result, entry);
         }
     }
 
@@ -174,39 +174,39 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     private IEnumerable<StepCall> Prune()
     {
-        if (!_members.All(member => BackupPlanner.MayPrune(state, member)))
+        if (!_runs.All(entry => BackupPlanner.MayPrune(state, entry)))
             throw StorageException.Conflict("a restore is reading the repository");
-        if (_members.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
-            foreach (var call in ListMembers(ResticOperation.List).Concat(ListPartners()))
+        if (_runs.Any(entry => !entry.Settings.Retention.KeepsAll || entry.BytesDone == 0))
+            foreach (var call in ListGroup(ResticOperation.List).Concat(ListPartners()))
                 yield return call;
         var history = new SnapshotHistory(state, run.Namespace, _listings);
         var retention = new SnapshotRetention(history, volume =>
-            (Array.Find(_members, member => member.Volume == volume)?.Settings
+            (Array.Find(_runs, entry => entry.Volume == volume)?.Settings
                 ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings)?.Retention, run.PhaseStartedAt);
-        foreach (var member in _members)
+        foreach (var entry in _runs)
         {
-            var call = new StepCall(member.Settings.Repository, PruneRequest(member, retention));
+            var call = new StepCall(entry.Settings.Repository, PruneRequest(entry, retention));
             yield return call;
-            FailOn(call.Result, member);
-            var removed = history.SnapshotsOf(member.Volume).Where(item => call.Request.Forget.Contains(item.Id));
+            FailOn(call.Result, entry);
+            var removed = history.SnapshotsOf(entry.Volume).Where(item => call.Request.Forget.Contains(item.Id));
             Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
-            if (history.SnapshotsOf(member.Volume).Any(
-                item => SnapshotNames.BelongsTo(item, member) && history.LineageOf(member.Volume).IsEmptied(item)))
-                Result = Result with { Warning = EmptiedWarning(member) };
+            if (history.SnapshotsOf(entry.Volume).Any(
+                item => SnapshotNames.BelongsTo(item, entry) && history.LineageOf(entry.Volume).IsEmptied(item)))
+                Result = Result with { Warning = EmptiedWarning(entry) };
         }
     }
 
-    private static string EmptiedWarning(BackupRun member) =>
-        $"volume {member.Volume} has no files, so its earlier snapshots are kept. Restore one with --snapshot, or "
+    private static string EmptiedWarning(BackupRun entry) =>
+        $"volume {entry.Volume} has no files, so its earlier snapshots are kept. Restore one with --snapshot, or "
         + "accept the empty volume with swarmnet volume backup --accept "
-        + BackupCatalog.Arguments(member.Namespace, member.Volume);
+        + BackupCatalog.Arguments(entry.Namespace, entry.Volume);
 
-    private ResticStreamRequest PruneRequest(BackupRun member, SnapshotRetention retention)
+    private ResticStreamRequest PruneRequest(BackupRun entry, SnapshotRetention retention)
     {
         var request =
-            Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
+            Request(ResticOperation.Prune, entry.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
         // A node whose clock is behind does not date the new snapshot as the newest.
-        var expired = retention.Expired(member.Volume).Where(item => !SnapshotNames.BelongsTo(item, member));
+        var expired = retention.Expired(entry.Volume).Where(item => !SnapshotNames.BelongsTo(item, entry));
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxForgotten).Select(item => item.Id)] };
@@ -216,9 +216,9 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return request;
     }
 
-    private void FailOn(ResticResult result, BackupRun member)
+    private void FailOn(ResticResult result, BackupRun entry)
     {
         if (result.Error.Length > 0)
-            Result = result with { Error = RunGroups.ErrorOf(member, result.Error) };
+            Result = result with { Error = RunGroups.ErrorOf(entry, result.Error) };
     }
 }

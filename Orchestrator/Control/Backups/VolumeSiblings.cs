@@ -60,7 +60,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
             .Where(other => other.IsActive && other.Namespace == ns && other.Slots.Intersect(copy.Slots).Any()));
         // A volume that was reset or removed has no slots.
         var last = _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
-        var ofLastSet = last is null ? [] : RunGroups.MembersOf(state, last);
+        var ofLastSet = last is null ? [] : RunGroups.RunsOf(state, last);
         return ofSlots.Select(copy => copy.DisplayName).Union(ofLastSet.Select(run => run.Volume))
             .Where(other => !SlotsOf(other).Any());
     }

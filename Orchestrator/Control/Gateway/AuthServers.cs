@@ -14,14 +14,14 @@ public static class AuthServers
     private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, Link>> LinksByServer = [];
 
     /// <returns>the server, or why it cannot be used</returns>
-    public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service user, AuthAddress address)
+    public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service site, AuthAddress address)
     {
         state = state.Unscoped;
-        var ns = NamespaceOf(user, address);
+        var ns = NamespaceOf(site, address);
         var (service, port) = Find(state.In(ns), address);
 
         // One message, so that it does not reveal which services the other namespace has.
-        if (ns != user.Namespace && (service is null || !ShareNetwork(state, user, service)))
+        if (ns != site.Namespace && (service is null || !ShareNetwork(state, site, service)))
             return (null, $"no service {address.Name} of namespace {address.Namespace} shares a network with this "
                 + "service: attach both to a shared network");
         if (service is null)
@@ -30,7 +30,7 @@ public static class AuthServers
                 : $"service {address.Name} not found: create it, or correct the name");
         if (state.NetworksOf(service.Spec).IsEmpty)
             return (null, $"the gateway cannot reach service {address.Name}: give it an overlay network or a domain");
-        if (NetworkPolicies.Of(state, service)?.Allows(user.Id, port) == false)
+        if (NetworkPolicies.Of(state, service)?.Allows(site.Id, port) == false)
             return (null, $"service {address.Name} does not accept this caller: add it to its --allow-from");
         if (AutoscaleOptions.Policy.Of(service.Spec) is { Min: 0 })
             return (null, $"authentication requests cannot wake service {address.Name}: set its --autoscale min=1");
@@ -38,11 +38,11 @@ public static class AuthServers
     }
 
     /// <returns>why the gateway refuses the requests that need forward authentication, or null</returns>
-    public static string? Problem(StateSnapshot state, Service user)
+    public static string? Problem(StateSnapshot state, Service site)
     {
-        foreach (var address in GatewayOptions.AuthAddressesOf(user.Spec.Labels))
+        foreach (var address in GatewayOptions.AuthAddressesOf(site.Spec.Labels))
         {
-            var (server, problem) = Resolve(state, user, address);
+            var (server, problem) = Resolve(state, site, address);
             if (server is null)
                 return problem;
             if (!state.Unscoped.TasksOf(server.Service).Values.Any(task => task.Status.IsServing))
@@ -65,14 +65,14 @@ public static class AuthServers
     public static bool IsServer(StateSnapshot state, ServiceId id) => LinksOf(state).Contains(id);
 
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
-    public static IEnumerable<Service> UsersOf(StateSnapshot state, ServiceId server) =>
-        LinksOf(state)[server].Where(link => !link.IsEarlier).Select(link => link.User).Distinct()
+    public static IEnumerable<Service> SitesOf(StateSnapshot state, ServiceId server) =>
+        LinksOf(state)[server].Where(link => !link.IsEarlier).Select(link => link.Site).Distinct()
             .Select(id => state.Unscoped.Service(id)!);
 
     /// <summary>The ids of the services at both ends of each address that resolves differently.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
     {
-        if (!UsersIn(before).Any() && !UsersIn(after).Any())
+        if (!SitesIn(before).Any() && !SitesIn(after).Any())
             return [];
         if (ReferenceEquals(before.Services, after.Services) && ReferenceEquals(before.Networks, after.Networks)
             && ReferenceEquals(before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames)))
@@ -83,32 +83,32 @@ public static class AuthServers
         }
         var changed = LinksOf(before).SelectMany(links => links).ToHashSet();
         changed.SymmetricExceptWith(LinksOf(after).SelectMany(links => links));
-        return changed.SelectMany(link => new[] { link.User.Value, link.Server.Service.Value });
+        return changed.SelectMany(link => new[] { link.Site.Value, link.Server.Service.Value });
     }
 
     private static ILookup<ServiceId, Link> LinksOf(StateSnapshot snapshot) =>
         LinksByServer.GetValue(snapshot.Unscoped, static state => (
-            from user in UsersIn(state)
-            let current = GatewayOptions.AuthAddressesOf(user.Spec.Labels).ToList()
-            from address in current.Union(EarlierAddressesOf(state, user))
-            let server = Resolve(state, user, address).Server
+            from site in SitesIn(state)
+            let current = GatewayOptions.AuthAddressesOf(site.Spec.Labels).ToList()
+            from address in current.Union(EarlierAddressesOf(state, site))
+            let server = Resolve(state, site, address).Server
             where server is not null
-            select new Link(user.Id, address.Url, server, !current.Contains(address)))
+            select new Link(site.Id, address.Url, server, !current.Contains(address)))
             .ToLookup(link => link.Server.Service));
 
-    private static IEnumerable<Service> UsersIn(StateSnapshot state) => RouteClaims
+    private static IEnumerable<Service> SitesIn(StateSnapshot state) => RouteClaims
         .Owners(state, RouteClaims.OnForwardAuth)
         .UnionBy(RouteClaims.Owners(state, RouteClaims.OnEarlierRules), service => service.Id);
 
     /// <summary>The addresses that <see cref="ServedSpecs"/> may retain. Tasks must not affect the cache.</summary>
-    private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service user) =>
-        state.Claims.ContainsKey(RouteClaims.OnEarlierRules + user.Key)
-            ? state.RevisionsOf(user.Id).Select(revision => revision.Spec.Labels)
-                .Append(user.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
+    private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service site) =>
+        state.Claims.ContainsKey(RouteClaims.OnEarlierRules + site.Key)
+            ? state.RevisionsOf(site.Id).Select(revision => revision.Spec.Labels)
+                .Append(site.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
             : [];
 
-    private static string NamespaceOf(Service user, AuthAddress address) =>
-        address.Namespace is null ? user.Namespace : Namespaces.ToStored(address.Namespace);
+    private static string NamespaceOf(Service site, AuthAddress address) =>
+        address.Namespace is null ? site.Namespace : Namespaces.ToStored(address.Namespace);
 
     private static (Service? Service, int Port) Find(StateSnapshot view, AuthAddress address)
     {
@@ -126,10 +126,10 @@ public static class AuthServers
     }
 
     /// <summary>Each namespace's view lacks the networks that are no longer shared with it.</summary>
-    private static bool ShareNetwork(StateSnapshot state, Service user, Service server) =>
-        state.In(user.Namespace).NetworksOf(user.Spec).Where(network => !network.Spec.Ingress)
+    private static bool ShareNetwork(StateSnapshot state, Service site, Service server) =>
+        state.In(site.Namespace).NetworksOf(site.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
     /// <param name="IsEarlier">only an earlier spec has the address, and may still apply during an update</param>
-    private sealed record Link(ServiceId User, string Url, AuthServer Server, bool IsEarlier);
+    private sealed record Link(ServiceId Site, string Url, AuthServer Server, bool IsEarlier);
 }

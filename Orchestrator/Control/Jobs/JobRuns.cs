@@ -189,10 +189,10 @@ public static class JobRuns
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
         var ended = runs.Count(run => !run.IsOpen);
-        return [.. runs.Where(run => run.IsOpen || IsPinned(run) || (ended-- <= history && !HasExpired(run)))];
+        return [.. runs.Where(run => run.IsOpen || StaysWithJob(run) || (ended-- <= history && !HasExpired(run)))];
 
         // Without a schedule, the last run is removed only together with its job.
-        bool IsPinned(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
+        bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
 
         bool HasExpired(JobRun run) =>
             ServiceOptions.TimeToLive.Of(spec) is { } time && !IsFuture(plan, run.EndedAt!.Value + time);

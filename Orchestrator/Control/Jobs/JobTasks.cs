@@ -38,7 +38,7 @@ internal static class JobTasks
             return;
         }
         if (!IsActive(service, run))
-            plan.TryDismiss(
+            plan.TryEvict(
                 task, StopCause.RunEnded,
                 $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
         else if (task.NodeId is null && task.Revision != run.Template && !task.Status.State.IsTerminal())
@@ -48,7 +48,7 @@ internal static class JobTasks
         }
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob
             && (ulong)task.Slot > service.Spec.Mode.TotalCompletions)
-            plan.TryDismiss(task, StopCause.RunEnded, "the job was scaled down");
+            plan.TryEvict(task, StopCause.RunEnded, "the job was scaled down");
     }
 
     private static void Fill(TaskPlan plan, ServiceMode mode, JobRun run)

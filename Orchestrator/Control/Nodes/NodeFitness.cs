@@ -70,7 +70,7 @@ public static class NodeFitness
             return true;
         ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
         return group.Any(member => AvailabilityGate.HasBudget(state, member) || IsMember(member))
-            && group.Any(member => VolumeFailover.IsPinned(state, member));
+            && group.Any(member => VolumeFailover.IsPinnedByData(state, member));
 
         bool IsMember(ServiceTask member) =>
             state.Service(member.ServiceId) is { } service && !MemberServices.OthersOf(state, service).IsEmpty;

@@ -54,7 +54,7 @@ public static class UnfitTasks
         var spec = state.SpecOf(task);
         if (task.PinnedNode is not null)
             return GlobalTasks.HasNodeFor(state, task.ServiceId, spec);
-        return !VolumeFailover.IsPinned(state, task)
+        return !VolumeFailover.IsPinnedByData(state, task)
             && state.Nodes.Values.Any(node => node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null);
     }
 
@@ -88,8 +88,8 @@ public static class UnfitTasks
             NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Task, +1));
         var capacity = Capacities.Of(node.Description, overcommit);
         var victims = new List<Occupant>();
-        while (Excess(usage, capacity, node) is { } excess
-            && staying.Find(occupant => excess(occupant.SubtractFrom(usage)) < excess(usage)) is { } first)
+        while (ExceededResource(usage, capacity, node) is { } amountOf
+            && staying.Find(occupant => amountOf(occupant.SubtractFrom(usage)) < amountOf(usage)) is { } first)
         {
             staying.Remove(first);
             victims.Add(first);
@@ -99,7 +99,7 @@ public static class UnfitTasks
         for (var at = victims.Count - 2; at >= 0; at--)
         {
             var restored = usage.WithTask(victims[at].Spec, victims[at].Task, +1);
-            if (Excess(restored, capacity, node) is not null)
+            if (ExceededResource(restored, capacity, node) is not null)
                 continue;
             usage = restored;
             victims.RemoveAt(at);
@@ -110,13 +110,13 @@ public static class UnfitTasks
     }
 
     /// <summary>Returns a selector for the first resource that is over capacity; null if there is none.</summary>
-    private static Func<NodeUsage, long>? Excess(NodeUsage usage, NodeResources capacity, Node node)
+    private static Func<NodeUsage, long>? ExceededResource(NodeUsage usage, NodeResources capacity, Node node)
     {
         if (usage.NanoCpus > capacity.NanoCpus)
             return use => use.NanoCpus;
         if (usage.MemoryBytes > capacity.MemoryBytes)
             return use => use.MemoryBytes;
-        if (usage.Tasks > Candidate.SlotsOf(node))
+        if (usage.Tasks > Candidate.MaxTasksOf(node))
             return use => use.Tasks;
         foreach (var (kind, used) in usage.Generic)
             if (used > Grants.TotalOf(kind, capacity))

@@ -9,7 +9,7 @@ internal static class Dependents
     /// <summary>Services in any namespace that wait for this one, share with it, or use it for forward auth.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, Service service) =>
         OwnersOfClaims(state, service.Id, service.Spec).Select(key => state.Unscoped.Services.GetValueOrDefault(key))
-            .OfType<Service>().Concat(AuthServers.UsersOf(state, service.Id))
+            .OfType<Service>().Concat(AuthServers.SitesOf(state, service.Id))
             .Where(other => other.Id != service.Id).DistinctBy(other => other.Id);
 
     /// <summary>The newest revision of each service, even a removed one, that waits for or shares with it.</summary>

@@ -60,7 +60,7 @@ public sealed class InUse(StateSnapshot state)
 
     /// <summary>The other services, of any namespace, whose routes use this one for forward authentication.</summary>
     public IEnumerable<Service> ServicesOf(Service server) =>
-        AuthServers.UsersOf(state, server.Id).Where(user => user.Id != server.Id);
+        AuthServers.SitesOf(state, server.Id).Where(user => user.Id != server.Id);
 
     /// <summary>Whether a service refers to the network, or any object has an address on it.</summary>
     public bool IsUsed(NetworkId network) =>

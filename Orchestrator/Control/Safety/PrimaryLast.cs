@@ -22,10 +22,10 @@ internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> i
     {
         if (_reasons.TryGetValue(service, out var known))
             return known;
-        var members = state.TasksOf(service).Values.Where(task => task.Desired <= TaskState.Running).ToArray();
-        var primaries = members.Where(task => Primaries.PassesProbe(state, task))
+        var replicas = state.TasksOf(service).Values.Where(task => task.Desired <= TaskState.Running).ToArray();
+        var primaries = replicas.Where(task => Primaries.PassesProbe(state, task))
             .Select(task => task.SlotKey).ToHashSet();
-        var standby = Array.Find(members, task => !primaries.Contains(task.SlotKey) && isPending(task));
+        var standby = Array.Find(replicas, task => !primaries.Contains(task.SlotKey) && isPending(task));
         return _reasons[service] = standby is null ? null : $"the primary stops after {state.NameOf(standby)}";
     }
 }

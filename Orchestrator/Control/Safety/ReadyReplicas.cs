@@ -14,7 +14,7 @@ internal sealed class ReadyReplicas
         var slots = new HashSet<TaskSlot>();
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            if (task.Desired > TaskState.Complete && !IsDrainedMember(state, task) && !IsLeavingNode(state, task))
+            if (task.Desired > TaskState.Complete && !IsDrainedWithData(state, task) && !IsBeingExcluded(state, task))
                 continue;
             slots.Add(task.SlotKey);
             // The status of a task on an unresponsive node may be outdated.
@@ -50,12 +50,12 @@ internal sealed class ReadyReplicas
     }
 
     /// <summary>A global task (it has a pinned node) on an excluded node is unavailable until it has ended.</summary>
-    private static bool IsLeavingNode(StateSnapshot state, ServiceTask task) =>
+    private static bool IsBeingExcluded(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
         && RollingUpdate.IsStopping(state, task);
 
     /// <summary>A global service needs no task on a drained node, but a replica with data there is missing.</summary>
-    private static bool IsDrainedMember(StateSnapshot state, ServiceTask task) => task.PinnedNode is { } node
+    private static bool IsDrainedWithData(StateSnapshot state, ServiceTask task) => task.PinnedNode is { } node
         && state.Node(node) is { Spec.Availability: Availability.Drain }
-        && AvailabilityGate.HasBudget(state, task) && VolumeFailover.IsPinned(state, task);
+        && AvailabilityGate.HasBudget(state, task) && VolumeFailover.IsPinnedByData(state, task);
 }

@@ -23,8 +23,8 @@ internal sealed class Candidate
         Usage = usage;
         Capacity = Capacities.Of(node.Description, overcommit);
         TieBreaker = StableHash.Of(node.Id.Value);
-        Slots = SlotsIn(node.Spec.Labels, LabelNames.Slots)
-            ?? SlotsIn(node.Description.EngineLabels, ClassicSlotsLabel) ?? int.MaxValue;
+        MaxTasks = LimitIn(node.Spec.Labels, LabelNames.Slots)
+            ?? LimitIn(node.Description.EngineLabels, ClassicSlotsLabel) ?? int.MaxValue;
         (IsDiskFull, IsUnderMemoryPressure) = (node.IsDiskFull, MemoryPressure.Of(node) is not null);
     }
 
@@ -50,14 +50,14 @@ internal sealed class Candidate
     /// <summary>Stable across runs.</summary>
     public ulong TieBreaker { get; }
 
-    /// <summary>The limit for new placements. The node may already run more: see <see cref="SlotsOf"/>.</summary>
-    public int Slots { get; }
+    /// <summary>The limit for new placements. The node may already run more: see <see cref="MaxTasksOf"/>.</summary>
+    public int MaxTasks { get; }
 
     /// <summary>The limit for evictions. Classic Swarm's label may be stale, and only blocks new tasks.</summary>
-    public static int SlotsOf(Node node) => SlotsIn(node.Spec.Labels, LabelNames.Slots) ?? int.MaxValue;
+    public static int MaxTasksOf(Node node) => LimitIn(node.Spec.Labels, LabelNames.Slots) ?? int.MaxValue;
 
     /// <summary>Null (no limit) if the label is missing or invalid.</summary>
-    private static int? SlotsIn(ImmutableSortedDictionary<string, string> labels, string name) =>
+    private static int? LimitIn(ImmutableSortedDictionary<string, string> labels, string name) =>
         int.TryParse(labels.GetValueOrDefault(name), out var slots) && slots >= 0 ? slots : null;
 
     /// <summary>Whether the node has state specific to this group.</summary>

@@ -96,7 +96,7 @@ internal static class NodeFilters
             WakeEvents.TaskEnds, RefusalDetails.Replicas),
         Filter("dependencies", FilterScope.Group, MeetsDependencies, "no task to share a network or volumes with on",
             WakeEvents.TaskPlaced | WakeEvents.TaskEnds, RefusalDetails.Dependencies),
-        Filter("slots", FilterScope.Capacity, HasSlot, "no free slot on",
+        Filter("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on",
             WakeEvents.TaskEnds | WakeEvents.NodeLabels, (_, candidate) => RefusalDetails.Slots(candidate)),
     ];
 
@@ -272,8 +272,8 @@ internal static class NodeFilters
         group.Request.MaxReplicasPerNode == 0
         || (ulong)group.TasksOn(candidate) < group.Request.MaxReplicasPerNode;
 
-    private static bool HasSlot(GroupNodes group, Candidate candidate) =>
-        candidate.Usage.Tasks < candidate.Slots;
+    private static bool IsBelowMaxTasks(GroupNodes group, Candidate candidate) =>
+        candidate.Usage.Tasks < candidate.MaxTasks;
 
     private static ImmutableArray<NodeFilter> Of(FilterScope scope) => [.. All.Where(filter => filter.Scope == scope)];
 

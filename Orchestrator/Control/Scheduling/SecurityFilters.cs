@@ -46,8 +46,8 @@ public static class SecurityFilters
     public static AgentAbilities RequiredAbilities(ServiceSpec spec, HostRestrictions restrictions)
     {
         var required = OfContainer(spec, restrictions);
-        foreach (var member in spec.Template.PodContainers())
-            required |= OfContainer(spec.ViewOf(member), restrictions);
+        foreach (var container in spec.Template.PodContainers())
+            required |= OfContainer(spec.ViewOf(container), restrictions);
         return required;
     }
 

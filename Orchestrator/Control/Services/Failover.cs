@@ -22,13 +22,13 @@ internal static class Failover
             var isTakenOver = others[slot.Key].Any(other => HasTakenOver(progress, other));
             foreach (var task in slot)
                 if (!isTakenOver && MayReturn(plan, task))
-                    plan.PutOnStandby(task);
+                    plan.SetAside(task);
                 else
                     plan.TryStop(task, StopCause.NodeLost);
             if (others.Contains(slot.Key))
                 continue;
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
-            plan.Rewrite(newest);
+            plan.BumpVersion(newest);
             Replacement.CreateFor(plan, progress, newest, Replacement.Move(newest, plan.Now));
         }
     }

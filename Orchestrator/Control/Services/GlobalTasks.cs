@@ -64,15 +64,15 @@ internal static class GlobalTasks
             if (hasNodeChanged)
             {
                 if (hasNode || !hasBudget)
-                    plan.TryDismiss(task, StopCause.Constraints, reason);
+                    plan.TryEvict(task, StopCause.Constraints, reason);
             }
-            else if (mayUpdate && allowance > 0 && plan.TryDismiss(task, StopCause.Update, reason))
+            else if (mayUpdate && allowance > 0 && plan.TryEvict(task, StopCause.Update, reason))
                 allowance--;
         }
 
         // The nodes may share storage, so a writer on a new node starts only after the old one has stopped.
         bool WaitsForOldWriter(ServiceTask task) =>
-            task is { IsReleased: false, Restart: null } && progress.IsSingleWriter(task);
+            task is { MayStart: false, Restart: null } && progress.IsSingleWriter(task);
     }
 
     /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
@@ -125,10 +125,10 @@ internal static class GlobalTasks
             if (node.Spec.Availability == Availability.Drain)
             {
                 if (!NodeFitness.LeavesLast(plan.State, task) && !NodeFitness.WaitsForBudget(plan, task))
-                    plan.TryDismiss(task, StopCause.ForcedDrain, reason);
+                    plan.TryEvict(task, StopCause.ForcedDrain, reason);
             }
             else if (ExclusionOf(plan.State, task, spec) is null)
-                plan.TryDismiss(task, StopCause.Constraints, reason);
+                plan.TryEvict(task, StopCause.Constraints, reason);
         }
     }
 

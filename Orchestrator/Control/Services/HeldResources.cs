@@ -13,7 +13,7 @@ namespace Orchestrator.Control.Services;
 internal static class HeldResources
 {
     /// <summary>The old tasks that must stop before their successors can be placed, if that is sufficient.</summary>
-    public static IReadOnlyList<ServiceTask> ToRelease(
+    public static IReadOnlyList<ServiceTask> BlockingTasks(
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
         var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && HasRefusedSuccessor(old)).ToList();

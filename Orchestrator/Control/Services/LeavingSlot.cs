@@ -53,7 +53,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             return [];
         var successors = progress.Successors();
         var blocking = plan.WaitsFor is null
-            ? HeldResources.ToRelease(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
+            ? HeldResources.BlockingTasks(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
             : [];
         LeavingSlot[] slots =
         [
@@ -80,7 +80,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
         if (IsStranded(plan))
             return SlotPhase.Stranded;
         // A task may become the primary while its successor is prepared. One that may start cannot be withdrawn.
-        var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { IsReleased: true };
+        var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { MayStart: true };
         if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
             return SlotPhase.AwaitsStandbys;
         if (Successor is not null)
@@ -98,7 +98,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
 
     /// <summary>The task's data is on a drained node. Unlike an update, a drain respects a budget of 0.</summary>
     public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { IsDrain: true }
-        && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinned(plan.State, Old);
+        && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
 
     private bool IsStranded(TaskPlan plan) =>
         IsDrainedWithData(plan) || (Cause == StopCause.Constraints && !UnfitTasks.HasOtherNode(plan.State, Old));

@@ -59,7 +59,7 @@ internal static class Reaper
 
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
-        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsOnStandby(task))
+        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsSetAside(task))
             return false;
         if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status }
             || PodIdentity.AwaitsNode(plan.State, task))

@@ -86,7 +86,7 @@ internal static class RollingUpdate
             if (task.Desired != TaskState.Ready)
                 continue;
             if (LocalHandovers.HasStarted(task))
-                plan.Release(task, after: null);
+                plan.AllowStart(task, after: null);
             var after = busy.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
             var isSlotBlocked = busy.Contains(task.SlotKey) && after is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task);
@@ -95,7 +95,7 @@ internal static class RollingUpdate
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
             else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, after))
-                plan.Release(task, after);
+                plan.AllowStart(task, after);
             else if (task.Status.State == TaskState.Ready)
                 plan.WakeAt(plan.Now + PredecessorPoll);
         }
@@ -107,7 +107,7 @@ internal static class RollingUpdate
 
     /// <summary>Only unmet constraints record a reason here. Other causes are in the eviction or the update.</summary>
     private static bool TryStop(TaskPlan plan, LeavingSlot slot) => slot.Cause == StopCause.Constraints
-        ? plan.TryDismiss(slot.Old, slot.Cause, UnfitTasks.UnmetConstraint(plan.State, slot.Old)!)
+        ? plan.TryEvict(slot.Old, slot.Cause, UnfitTasks.UnmetConstraint(plan.State, slot.Old)!)
         : plan.TryStop(slot.Old, slot.Cause);
 
     private static void HandOver(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
@@ -197,5 +197,5 @@ internal static class RollingUpdate
     private static bool IsToStop(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
         task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
         && progress.StopsFirst(task)
-        && (task.IsReleased || plan.Active.Any(other => other.SlotKey == task.SlotKey && other.Id != task.Id));
+        && (task.MayStart || plan.Active.Any(other => other.SlotKey == task.SlotKey && other.Id != task.Id));
 }

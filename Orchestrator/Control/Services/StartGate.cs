@@ -44,7 +44,7 @@ public static class StartGate
             return $"waiting for {other.Spec.Name} to be {StartOrder.NameOf(condition)}";
         if (isPostHook || !IsReplacingTasks(other))
             return null;
-        var runsOnce = OneShots.Includes(state, service) || IsOneShot(state, service);
+        var runsOnce = OneShots.Includes(state, service) || ActsAsJob(state, service);
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
 
@@ -80,14 +80,14 @@ public static class StartGate
     private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)
-        && !IsOneShot(state, service) && !OneShots.IsMigration(state, service);
+        && !ActsAsJob(state, service) && !OneShots.IsMigration(state, service);
 
     /// <summary>A canary stage may last for days, and replaces no further task meanwhile.</summary>
     private static bool IsReplacingTasks(Service service) =>
         service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
-    private static bool IsOneShot(StateSnapshot state, Service service) =>
+    private static bool ActsAsJob(StateSnapshot state, Service service) =>
         service.Spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure
         && service.UpdateStatus is { IsInProgress: true }
         && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);

@@ -21,7 +21,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>The keys of created, changed and deleted tasks.</summary>
     private readonly SortedSet<string> _touched = new(StringComparer.Ordinal);
 
-    private readonly HashSet<TaskId> _standby = [];
+    private readonly HashSet<TaskId> _setAside = [];
     private ImmutableArray<ServiceTask>? _copy;
     private ImmutableArray<ServiceTask>? _active;
     private HashSet<TaskSlot>? _completedSlots;
@@ -58,7 +58,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>The tasks that are desired to run, except those that <see cref="Failover"/> has set aside.</summary>
     public ImmutableArray<ServiceTask> Active =>
-        _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsOnStandby(task))];
+        _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsSetAside(task))];
 
     /// <summary>A job's completed slots, including those whose task completed after a stop request.</summary>
     public IReadOnlySet<TaskSlot> CompletedSlots => _completedSlots ??= Tasks
@@ -68,16 +68,16 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public ServiceTask? Find(TaskId id) => _tasks.GetValueOrDefault(id.Value);
 
     /// <summary>Hides the task from <see cref="Active"/> without changing it; see <see cref="Failover"/>.</summary>
-    public void PutOnStandby(ServiceTask task)
+    public void SetAside(ServiceTask task)
     {
-        _standby.Add(task.Id);
+        _setAside.Add(task.Id);
         _active = null;
     }
 
-    public bool IsOnStandby(ServiceTask task) => _standby.Contains(task.Id);
+    public bool IsSetAside(ServiceTask task) => _setAside.Contains(task.Id);
 
     /// <summary>Raises the task's version, so that the store accepts the decision only once.</summary>
-    public void Rewrite(ServiceTask task) => Touch(task.Key);
+    public void BumpVersion(ServiceTask task) => Touch(task.Key);
 
     /// <summary>Preconditions: the tasks that must be unchanged for the admitted stops to be safe.</summary>
     public IEnumerable<Change> Conditions() =>
@@ -114,7 +114,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         _tasks[task.Key].Desired >= desired || TryStop([task], cause, desired);
 
     /// <summary>Stops a task that has not failed, and records a user-facing reason.</summary>
-    public bool TryDismiss(ServiceTask task, StopCause cause, string reason)
+    public bool TryEvict(ServiceTask task, StopCause cause, string reason)
     {
         var current = _tasks[task.Key];
         if (current.Status.State.IsTerminal() || current.Desired >= TaskState.Shutdown)
@@ -130,7 +130,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>Allows a task with the desired state Ready to start.</summary>
     /// <param name="after">the task whose end the node must wait for; null for none</param>
-    public void Release(ServiceTask task, ServiceTask? after)
+    public void AllowStart(ServiceTask task, ServiceTask? after)
     {
         if (after is null)
             Replace(StopPermit.Started(_tasks[task.Key]));

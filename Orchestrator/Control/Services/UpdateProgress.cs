@@ -118,8 +118,8 @@ internal sealed class UpdateProgress
     /// </summary>
     public bool IsOutdated(ServiceTask task)
     {
-        var isSuspended = _status is { IsPaused: true } || _isOnHold;
-        if (task.Run != 0 || isSuspended || _upToDate.Includes(task))
+        var isHalted = _status is { IsPaused: true } || _isOnHold;
+        if (task.Run != 0 || isHalted || _upToDate.Includes(task))
             return false;
         return !IsNodeBlocked(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
     }

@@ -55,7 +55,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         var isOneShot = OneShots.Includes(context.State, other.Service);
         var isAwaited = ServiceOptions.DependsOn.Of(crashing)
             .Contains(new(other.Service.Spec.Name, StartCondition.Started));
-        return other.Tasks.Where(task => task is { IsReleased: true, NodeId: not null } && !other.IsUnproven(task))
+        return other.Tasks.Where(task => task is { MayStart: true, NodeId: not null } && !other.IsUnproven(task))
             .Max(task => task.Status switch
             {
                 _ when task.Status.State.IsTerminal() => task.Meta.UpdatedAt,

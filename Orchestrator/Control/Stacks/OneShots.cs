@@ -131,6 +131,6 @@ public static class OneShots
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 
     private static bool MayRun(StateSnapshot state, ServiceTask task) =>
-        task is { IsReleased: true, Desired: <= TaskState.Complete }
+        task is { MayStart: true, Desired: <= TaskState.Complete }
         && !task.Status.State.IsTerminal() && !NodeFitness.IsLost(state, task);
 }

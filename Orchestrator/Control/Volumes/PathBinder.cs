@@ -30,7 +30,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
     {
         if (state.Placements.IsEmpty || !PathHomes.HostPathsOf(spec).Any() || PathHomes.Of(state, spec) is not null)
             return [];
-        var user = new PathUser(spec, PathHomes.HostPathsOf(spec));
+        var user = new ServicePaths(spec, PathHomes.HostPathsOf(spec));
         var home = PathHomes.RecordsIn(state, spec.Namespace).Select(row => row.Home!).FirstOrDefault(
             item => item.IsConfirmed && item.Paths.Any(user.Overlaps) && MayRunOn(state.Node(item.NodeId), user));
         if (home is null || user.AllowsFailover || user.NeedsSeveralNodes)
@@ -39,15 +39,15 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
         return PlacementRecords.Changes(state, [PlacementRecords.RowOf(state, spec, now) with { Home = home }], now);
     }
 
-    public IEnumerable<Change> Bind(IReadOnlyList<PathUser> users)
+    public IEnumerable<Change> Bind(IReadOnlyList<ServicePaths> users)
     {
         foreach (var user in users.Where(u => u is { NeedsSeveralNodes: true, AllowsFailover: false, Paths: [_, ..] }))
             if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
                 Warnings.Add($"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
                     + "each node needs its own copy. For a file, use a config instead");
-        foreach (var group in PathUser.Groups(users.Where(user => !user.AllowsFailover && !user.NeedsSeveralNodes)))
+        foreach (var group in ServicePaths.Groups(users.Where(user => !user.AllowsFailover && !user.NeedsSeveralNodes)))
         {
-            var unbound = group.Where(user => !TryKeepHome(user) && !KeepsPlacement(user)).ToList();
+            var unbound = group.Where(user => !TryKeepHome(user) && !StaysUnbound(user)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
             foreach (var user in unbound.OrderBy(user => user.Paths.IsEmpty).ThenBy(user => NodesFor([user]).Count))
                 Choose(user, group);
@@ -56,10 +56,10 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
     }
 
     /// <param name="node">null if it was removed: the service then waits for its data</param>
-    private static bool MayRunOn(Node? node, PathUser user) => node is null || PlacementFit.Allows(node, user.Spec);
+    private static bool MayRunOn(Node? node, ServicePaths user) => node is null || PlacementFit.Allows(node, user.Spec);
 
     /// <returns>false if the service has no home yet</returns>
-    private bool TryKeepHome(PathUser user)
+    private bool TryKeepHome(ServicePaths user)
     {
         if (user.Paths.IsEmpty || PathHomes.StoredFor(state, user.Spec) is not { Paths.IsEmpty: false } home)
             return false;
@@ -75,7 +75,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
     }
 
     /// <summary>The service already runs without a binding, so its data may be on any node.</summary>
-    private bool KeepsPlacement(PathUser user)
+    private bool StaysUnbound(ServicePaths user)
     {
         if (LastNodesOf(user.Spec).Skip(1).Any())
             return true;
@@ -92,7 +92,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
             || stored.Template.AllMounts().Any(mount => mount.Type == MountType.Bind && targets.Contains(mount.Target));
     }
 
-    private void Choose(PathUser user, List<PathUser> group)
+    private void Choose(ServicePaths user, List<ServicePaths> group)
     {
         // A service that has dropped its paths keeps their record, in case it mounts them again.
         if (user.Paths.IsEmpty && PathHomes.StoredFor(state, user.Spec) is { IsConfirmed: true })
@@ -124,7 +124,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
                 + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
     }
 
-    private PathHome NewHome(PathUser user, List<PathUser> group)
+    private PathHome NewHome(ServicePaths user, List<ServicePaths> group)
     {
         var nodes = NodesFor(group);
         if (nodes.Count == 0)
@@ -141,7 +141,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
             state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
     }
 
-    private List<Node> NodesFor(List<PathUser> users) =>
+    private List<Node> NodesFor(List<ServicePaths> users) =>
     [
         .. state.Nodes.Values
             .Where(node => node.IsSchedulable || (isLocal && node.Id == origin.Id))
@@ -150,7 +150,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
     ];
 
     /// <summary>The nodes where the service already has data.</summary>
-    private IEnumerable<Node> DataNodesOf(PathUser user) => user.Volumes
+    private IEnumerable<Node> DataNodesOf(ServicePaths user) => user.Volumes
         .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
         .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(user.Spec));
 
@@ -166,6 +166,6 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
 
     private static PathHome HomeOn(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
 
-    private void Put(PathUser user, PathHome home) =>
+    private void Put(ServicePaths user, PathHome home) =>
         _rows[user.Key] = PlacementRecords.RowOf(state, user.Spec, now) with { Home = home };
 }

@@ -101,16 +101,16 @@ public static class PathHomes
     private static void MoveHomes(
         List<PlacementRecord> group, NodeId previous, Node next, IDictionary<string, PlacementRecord> changed)
     {
-        if (!group.TrueForAll(member => member.Home!.Alternatives.Contains(next.Id)))
+        if (!group.TrueForAll(row => row.Home!.Alternatives.Contains(next.Id)))
             return;
-        foreach (var member in group)
-            changed[member.Key] = member with
+        foreach (var row in group)
+            changed[row.Key] = row with
             {
-                Home = member.Home! with
+                Home = row.Home! with
                 {
                     NodeId = next.Id,
                     Hostname = next.Description.Hostname,
-                    Alternatives = member.Home.Alternatives.Remove(next.Id).Add(previous),
+                    Alternatives = row.Home.Alternatives.Remove(next.Id).Add(previous),
                 },
             };
     }

@@ -53,7 +53,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     private IEnumerable<PlacementRecord> NewBindings(Node node) =>
         from service in state.Services.Values
         where PathHomes.Of(state, service.Spec) is null
-        let user = new PathUser(
+        let user = new ServicePaths(
             service.Spec, PathHomes.HostPathsOf(service.Spec).Where(item => MountSources.Overlap(item.Source, path)))
         where user is { Paths.IsEmpty: false, AllowsFailover: false, NeedsSeveralNodes: false }
         select PlacementRecords.RowOf(state, service.Spec, now) with

@@ -15,7 +15,7 @@ public sealed class VolumeController : IController
         new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns, Table.Namespaces);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        NodesWithRows(change).Concat(NodesWithIdentities(change, before)).Concat(RejoinedNodes(change)).Distinct();
+        NodesWithRows(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
 
     /// <summary>The former node may be marked down before or after its host has joined again.</summary>
     private static IEnumerable<string> RejoinedNodes(StateChange change)
@@ -35,7 +35,7 @@ public sealed class VolumeController : IController
     /// The nodes to check with <see cref="VolumeRecovery"/>. All are checked when a namespace changes, since a cluster
     /// restore may have lost it, and after a node's first report, which may list the replacement of another's copy.
     /// </summary>
-    private static IEnumerable<string> NodesWithIdentities(StateChange change, StateSnapshot before)
+    private static IEnumerable<string> NodesToRecover(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
         var nodes = change.Keys is { } keys && !keys.Any(key => key.Table == Table.Namespaces || IsNewReport(key))
@@ -96,10 +96,10 @@ public sealed class VolumeController : IController
             VolumeHolds.Release(draft, volume);
         else if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
             return; // a volume restore is about to replace the copy, or may have to return to it
-        else if (isNodeLost && Rejoined(state, draft, volume) is { } successor)
+        else if (isNodeLost && Rejoined(state, draft, volume) is { } rejoined)
         {
             draft.Delete(volume);
-            draft.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
+            draft.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id });
         }
         else if (WasPruned(state, draft, volume))
             draft.Delete(volume);

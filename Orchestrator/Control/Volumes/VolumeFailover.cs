@@ -27,7 +27,7 @@ public static class VolumeFailover
     }
 
     /// <summary>The task's volumes or bind mounts pin its replacement to the same node.</summary>
-    public static bool IsPinned(StateSnapshot state, ServiceTask task) =>
+    public static bool IsPinnedByData(StateSnapshot state, ServiceTask task) =>
         LocalData.KindOf(state, task) == LocalDataKind.Bound && Of(state, task.ServiceId) == FailoverPolicy.Never;
 
     public static bool IsClusterDefault(StateSnapshot state) => state.Level < Formats.Volumes

@@ -43,7 +43,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         if (VolumeHolds.ReasonOf(copy) is { } hold)
             return $"{hold}: wait until that has finished, or cancel it";
         if (copy is { IsStale: true, IsIncomplete: false })
-            return RefusalForSpare(copy.Name, isUnknown: false);
+            return RefusalForInactive(copy.Name, isUnknown: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
             ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
         return user is null ? null : $"volume {copy.DisplayName} is in use by {user}: remove the service first; or, to "
@@ -65,7 +65,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
             ? found is { Id.Length: > 0 } or { Identity: not null }
             : VolumeReference.To(row).HasBecomeCurrent(found);
         if (state.Volumes.StartingWith($"{name}/").Any())
-            return RefusalForSpare(name, isUnknown);
+            return RefusalForInactive(name, isUnknown);
         return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: "
                 + "remove the service first"
@@ -74,7 +74,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
 
     /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
     /// <param name="isUnknown">a cluster created the copy, but this state does not know its role</param>
-    private string? RefusalForSpare(string name, bool isUnknown)
+    private string? RefusalForInactive(string name, bool isUnknown)
     {
         var mayBeNewest = isUnknown
             || state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive && IsUnavailable(row.Value));

@@ -29,7 +29,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             .OrderBy(found => found.Identity!.IsStale).ThenByDescending(found => found.Identity!.Generation);
         foreach (var found in reported)
         {
-            var copy = RowOf(node, found, found.Identity!);
+            var copy = ReportedCopy(node, found, found.Identity!);
             if (MayBeFromTestRestore(found.Identity!))
                 copy = copy with { IsStale = true, Slots = [] };
             else if (found.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
@@ -46,12 +46,12 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.Fork is { } fork
         && !state.Cluster!.Forks.Any(known => known.Id == fork)
         && !node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
-            .Any(member => member?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= identity.Generation);
+            .Any(host => host?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= identity.Generation);
 
     private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } ns
         || state.All(StoredKinds.Namespaces).ContainsKey(ns);
 
-    private Volume RowOf(Node host, EngineVolume found, VolumeIdentity identity) =>
+    private Volume ReportedCopy(Node host, EngineVolume found, VolumeIdentity identity) =>
         _draft.New(identity.Name, host, "") with
         {
             Id = identity.Id, EngineName = found.Name, Origin = identity.Origin, Slots = identity.Slots,
@@ -69,7 +69,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             foreach (var found in host.Description.Volumes!.Volumes)
                 if (found.IsLocal && found.Id == successor.Id
                     && (found.Identity?.Generation ?? 0) < successor.Generation)
-                    Record(RowOf(host, found, successor));
+                    Record(ReportedCopy(host, found, successor));
     }
 
     private void Record(Volume copy)
@@ -119,7 +119,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             || (!Array.Exists(peers, row => row.IsActive) && WasResetAfter(copy)))
             return;
         var existing = Array.Find(peers, row => row.Key == copy.Key);
-        var inherited = peers.SelectMany(row => Replace(row, copy)).ToArray();
+        var inherited = peers.SelectMany(row => Supersede(row, copy)).ToArray();
         _draft.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta,
@@ -143,7 +143,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds());
 
     /// <returns>the slots that the copy takes over</returns>
-    private ImmutableArray<string> Replace(Volume row, Volume copy)
+    private ImmutableArray<string> Supersede(Volume row, Volume copy)
     {
         var users = VolumeHolds.UsersOf(state, row);
         // Only some replicas have failed over, to other data (another lineage): the row keeps the remaining slots.

@@ -60,7 +60,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         if (_draft.CopiesOf(name).Count == 0)
             throw VolumeRefusals.NotFound(name);
         var replaced = CopiesToReplace();
-        Release(replaced);
+        MarkStale(replaced);
         return [.. _draft.Changes, .. Evictions(replaced)];
     }
 
@@ -86,7 +86,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             superseded = CopiesToReplace();
         var replaced = superseded.Union(active.Where(copy => copy.NodeId == node.Id))
             .Where(copy => copy.Key != target.Key).ToArray();
-        Release(replaced);
+        MarkStale(replaced);
         _draft.PutKeepingGeneration(_draft.WithNextGeneration(target) with
         {
             IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, IsIncomplete = false,
@@ -99,7 +99,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <returns>the chosen copy, or else the best complete one, among those that exist on the node</returns>
     private Volume? FindTarget(Node node, string chosen) =>
         _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
-            .Append(Unrecorded(node, chosen)).Where(copy => Exists(node, copy.EngineName))
+            .Append(NewRecordFor(node, chosen)).Where(copy => Exists(node, copy.EngineName))
             .Where(copy => chosen.Length > 0
                 ? copy.EngineName == chosen
                 : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
@@ -113,7 +113,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             : node.Description.RunsImages;
 
     /// <summary>A record for a copy that was created by hand, or that a restored state lacks.</summary>
-    private Volume Unrecorded(Node node, string engineName)
+    private Volume NewRecordFor(Node node, string engineName)
     {
         var row = _draft.New(name, node, requestId) with { IsStale = true };
         return node.Description.Volumes?.Find(engineName)?.CopyOf == name ? row with { EngineName = engineName } : row;
@@ -130,7 +130,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             : [.. unavailable.Union(active.Where(copy => copy.Slots.IsEmpty && !_users.UsersOf(copy).Any()))];
     }
 
-    private void Release(Volume[] copies)
+    private void MarkStale(Volume[] copies)
     {
         var running = copies.SelectMany(_users.UsersOf)
             .Where(task => task.Status.State is TaskState.Starting or TaskState.Running

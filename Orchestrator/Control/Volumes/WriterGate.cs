@@ -15,7 +15,7 @@ namespace Orchestrator.Control.Volumes;
 public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
-    private readonly ILookup<TaskSlot, ServiceTask> _started;
+    private readonly ILookup<TaskSlot, ServiceTask> _liveBySlot;
     private readonly ILookup<string, ServiceTask> _removedBySource;
     private readonly HashSet<string> _sharedSources;
 
@@ -23,7 +23,7 @@ public sealed class WriterGate
     public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
     {
         _state = state;
-        _started = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
+        _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
         var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
         var slots = active.Select(task => task.SlotKey).ToHashSet();
         _removedBySource = tasks.Where(task => !slots.Contains(task.SlotKey))
@@ -42,7 +42,7 @@ public sealed class WriterGate
     /// </summary>
     /// <param name="awaited">a predecessor that the task's node waits for</param>
     public bool Blocks(ServiceTask task, ServiceTask? awaited = null) =>
-        (_started.Contains(task.SlotKey) || _removedBySource.Count > 0)
+        (_liveBySlot.Contains(task.SlotKey) || _removedBySource.Count > 0)
         && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task)
             || PredecessorOf(task, awaited) is not null);
 
@@ -56,7 +56,7 @@ public sealed class WriterGate
     }
 
     /// <returns>null when none runs on a reachable node</returns>
-    public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _started[task.SlotKey]
+    public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id)
         .Concat(
             from source in SourcesOf(task)
@@ -77,7 +77,7 @@ public sealed class WriterGate
             || (!isShared && (old.PinnedNode is null || task.PinnedNode is null));
 
     /// <summary>Allowed to start, and not ended. Even a removed service's pending task may still be placed.</summary>
-    public static bool MayRun(ServiceTask task) => task.IsReleased && !task.Status.State.IsTerminal();
+    public static bool MayRun(ServiceTask task) => task.MayStart && !task.Status.State.IsTerminal();
 
     private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
         state.ByService.Count == state.Services.Count

@@ -6,7 +6,6 @@ namespace Orchestrator.Core.Options;
 public static class GatewayRules
 {
     public const uint HttpPort = 80;
-    public const uint HttpsPort = 443;
 
     public static bool UsesProxy(ServiceSpec spec) =>
         GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec);

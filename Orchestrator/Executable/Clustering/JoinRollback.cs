@@ -3,7 +3,6 @@ using Orchestrator.Core.Security;
 using Orchestrator.Executable.Composition;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.NodeAgent.Clustering;
-using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Clustering;
 

@@ -4,7 +4,6 @@ using Orchestrator.Control.Store;
 using Orchestrator.Core.Logging;
 using Orchestrator.Core.Security;
 using Orchestrator.Core.Transport;
-using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.Manager.Api.TaskAccess;
 using Orchestrator.Manager.Clustering;
@@ -29,7 +28,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     // Two groups, because the loops that propose commands must stop before the Raft loop.
     private readonly LoopGroup _raftLoops;
     private readonly LoopGroup _managerLoops;
-    private readonly GroupJoiner _entry;
+    private readonly GroupJoiner _joiner;
     private readonly Action _removed;
     private volatile LeaderLoops? _leaderLoops;
 
@@ -63,7 +62,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         Proposer = new LevelGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.For("Managers.GroupAdmission"));
-        _entry = new GroupJoiner(
+        _joiner = new GroupJoiner(
             Node, new GroupClient(connector, context.Time), IPEndPoint.Parse(address), options.Managers,
             context.Logging.For("Managers.GroupEntry"));
         Receiver = new PeerReceiver(() => Node.Status, Node.ReceiveAsync, new PeerOptions())
@@ -141,7 +140,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     /// <summary>For a host that becomes a manager: completes when it belongs to the group.</summary>
     /// <exception cref="GroupException">the host could not join</exception>
-    public Task JoinAsync(CancellationToken ct) => _entry.JoinAsync(ct);
+    public Task JoinAsync(CancellationToken ct) => _joiner.JoinAsync(ct);
 
     public async Task WaitForRemovalAsync(CancellationToken ct)
     {
@@ -190,7 +189,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     private async Task MaintainMembershipAsync(CancellationToken ct)
     {
-        if (await _entry.RunUntilRemovedAsync(ct))
+        if (await _joiner.RunUntilRemovedAsync(ct))
         {
             WasRemoved = true;
             _removed();

@@ -137,7 +137,7 @@ public sealed record DaemonOptions
         {
             DataDirectory = Path.GetFullPath(Scalar(sources, "data-dir") ?? defaults.DataDirectory),
             PluginDirectory = Path.GetFullPath(Scalar(sources, "plugin-dir") ?? defaults.PluginDirectory),
-            SocketPath = Path.GetFullPath(OptionValues.UnixPath(Scalar(sources, "socket") ?? defaults.SocketPath)),
+            SocketPath = Path.GetFullPath(Parse(sources, "socket", OptionValues.UnixPath) ?? defaults.SocketPath),
             TcpHosts = [.. hosts.Where(host => !host.IsTls).Select(host => host.Address)],
             TlsHosts = [.. hosts.Where(host => host.IsTls).Select(host => host.Address)],
             MetricsAddress = Parse(sources, "metrics-addr", OptionValues.MetricsEndPoint),

@@ -65,8 +65,8 @@ internal sealed partial class WebUiServer(WebApplication? application) : IAsyncD
         {
             branch.Use(next => new CredentialMonitor(next, api).InvokeAsync);
             branch.Use(next => new RevocationMonitor(next, api, context.Time).InvokeAsync);
-            ApiApplication.UseRequestGate(branch, api);
-            ApiApplication.UseFreshnessGate(branch, api);
+            ApiApplication.UseRequestMiddleware(branch, api);
+            ApiApplication.UseReadBarrier(branch, api);
         });
         files.Map(application);
         new SessionEndpoint(api, basePath).Map(application);

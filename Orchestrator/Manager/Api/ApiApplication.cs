@@ -53,15 +53,15 @@ public static class ApiApplication
     {
         app.Use(next => new AuditRecorder(next, context).InvokeAsync);
         app.Use(NamespacePrefix.RemoveAsync);
-        UseRequestGate(app, context); // before routing: it removes the API version from the path
+        UseRequestMiddleware(app, context); // before routing: it removes the API version from the path
         app.UseAccessControl();
         app.Use(next => new CredentialMonitor(next, context).InvokeAsync);
         app.Use(ReadOnlySocket.FilterAsync);
-        UseFreshnessGate(app, context);
+        UseReadBarrier(app, context);
         MapRoutes(app, context, time);
     }
 
-    public static void UseRequestGate(IApplicationBuilder app, ApiContext context)
+    public static void UseRequestMiddleware(IApplicationBuilder app, ApiContext context)
     {
         var services = app.ApplicationServices;
         var logger = services.GetRequiredService<ILoggerFactory>().For("Api");
@@ -71,7 +71,7 @@ public static class ApiApplication
     }
 
     /// <summary>Belongs after access control, so that a denied request costs the leader nothing.</summary>
-    public static void UseFreshnessGate(IApplicationBuilder app, ApiContext context) =>
+    public static void UseReadBarrier(IApplicationBuilder app, ApiContext context) =>
         app.Use(next => new ReadBarrierMiddleware(next, context).InvokeAsync);
 
     public static void MapRoutes(IEndpointRouteBuilder app, ApiContext context, TimeProvider time)

@@ -53,7 +53,7 @@ internal sealed partial class GroupJoiner(
     {
         for (var failures = 0; ;)
         {
-            if (await WaitAsync(status => !IsSettled(status), Timeout.InfiniteTimeSpan, ct) == WaitResult.NodeStopped)
+            if (await WaitAsync(status => !IsJoined(status), Timeout.InfiniteTimeSpan, ct) == WaitResult.NodeStopped)
                 return false;
             if (await RecoversAsync(ct))
                 continue;
@@ -63,7 +63,7 @@ internal sealed partial class GroupJoiner(
                 LogRemoved(node.Status.Self);
                 return true;
             }
-            failures = IsSettled(node.Status) ? 0 : failures + 1;
+            failures = IsJoined(node.Status) ? 0 : failures + 1;
             if (failures > 0 && WaitResult.NodeStopped == await WaitAsync(
                 status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct))
                 return false;
@@ -74,16 +74,16 @@ internal sealed partial class GroupJoiner(
     private async Task<bool> RecoversAsync(CancellationToken ct) =>
         IsRegistered(node.Status)
         && await WaitAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == WaitResult.Met
-        && IsSettled(node.Status);
+        && IsJoined(node.Status);
 
     /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>
     private bool HasContact(MemberStatus status) => IsRegistered(status) || !status.Leader.IsNone || status.IsRemoved;
 
-    private bool IsDone(MemberStatus status) => IsSettled(status) || status.IsRemoved;
+    private bool IsDone(MemberStatus status) => IsJoined(status) || status.IsRemoved;
 
     private bool IsRegistered(MemberStatus status) => status.Membership.Find(status.Self)?.Address == _address;
 
-    private bool IsSettled(MemberStatus status) =>
+    private bool IsJoined(MemberStatus status) =>
         IsRegistered(status) && !status.Leader.IsNone && !status.IsRemoved;
 
     /// <summary>Also true if the same leader has another address.</summary>
@@ -97,7 +97,7 @@ internal sealed partial class GroupJoiner(
         var watching = WatchAsync();
         try
         {
-            return await IsRefusedAsync(outdated.Token);
+            return await RepeatJoinAsync(outdated.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -117,7 +117,7 @@ internal sealed partial class GroupJoiner(
     }
 
     /// <returns>true if the leader responds that this member was removed</returns>
-    private async Task<bool> IsRefusedAsync(CancellationToken ct)
+    private async Task<bool> RepeatJoinAsync(CancellationToken ct)
     {
         try
         {

@@ -1,5 +1,4 @@
 using MessagePack;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Clustering;

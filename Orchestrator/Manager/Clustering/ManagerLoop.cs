@@ -23,8 +23,8 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
 
     private readonly MembershipChanges _changes = new(node);
 
-    private SortedMap<Node>? _settledRows;
-    private Membership? _settledMembers;
+    private SortedMap<Node>? _syncedNodes;
+    private Membership? _syncedMembers;
     private string _waiting = "";
 
     public Task RunAsync(CancellationToken ct) =>
@@ -74,15 +74,15 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
 
     private async Task<bool> WriteAddressesAsync(ManagerView view, CancellationToken ct)
     {
-        if (ReferenceEquals(view.Nodes, _settledRows) && ReferenceEquals(view.Membership, _settledMembers))
+        if (ReferenceEquals(view.Nodes, _syncedNodes) && ReferenceEquals(view.Membership, _syncedMembers))
             return true;
-        var rows = ManagerAddresses.Outdated(view, node.Time.GetUtcNow());
-        if (rows.IsEmpty)
+        var outdated = ManagerAddresses.Outdated(view, node.Time.GetUtcNow());
+        if (outdated.IsEmpty)
         {
-            (_settledRows, _settledMembers) = (view.Nodes, view.Membership);
+            (_syncedNodes, _syncedMembers) = (view.Nodes, view.Membership);
             return true;
         }
-        var changes = rows.Select(Change.Update).ToArray();
+        var changes = outdated.Select(Change.Update).ToArray();
         return (await proposer.ProposeAsync(Transaction.Of(changes), ct)).Accepted;
     }
 

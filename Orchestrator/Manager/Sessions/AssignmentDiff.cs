@@ -195,7 +195,7 @@ internal static class AssignmentDiff
     public static bool IsAssigned(ServiceTask task) => task.Status.State >= TaskState.Assigned;
 
     /// <summary>The task has its container or no longer needs one, so it needs no registry credentials.</summary>
-    private static bool IsPrepared(ServiceTask task) =>
+    private static bool NeedsNoPull(ServiceTask task) =>
         task.Status.State >= TaskState.Ready || task.Desired > TaskState.Complete;
 
     private static Assignment AssignmentOf(ServiceTask task, StateSnapshot state, NodeId node)
@@ -234,7 +234,7 @@ internal static class AssignmentDiff
             ],
             Granted = task.Grant?.Generic ?? [],
             Shared = task.Grant?.Shared ?? [],
-            RegistryAuth = IsPrepared(task) || service is null
+            RegistryAuth = NeedsNoPull(task) || service is null
                 ? ""
                 : PullCredentials.For(state, service, spec.Template.AllImages()),
             Pull = service is null ? PullPolicy.Always : ServiceOptions.Pull.Of(service.Spec),

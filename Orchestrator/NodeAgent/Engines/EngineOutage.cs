@@ -43,9 +43,9 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
             Containers =
             [
-                .. status.Containers.Select(member => member.State == PodContainerState.Running
-                    ? member with { State = PodContainerState.Exited, IsReady = false }
-                    : member),
+                .. status.Containers.Select(container => container.State == PodContainerState.Running
+                    ? container with { State = PodContainerState.Exited, IsReady = false }
+                    : container),
             ],
         };
         if (task.Pod?.Ending is { } ending)
@@ -68,11 +68,11 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
 
     public void Apply(IEngineRuntime engine, RunnerTable runners, DateTimeOffset now)
     {
-        var open = runners.All().Select(runner => (Runner: runner, runner.View.Task))
+        var active = runners.All().Select(runner => (Runner: runner, runner.View.Task))
             .Where(each => !each.Task.Status.State.IsTerminal()).ToArray();
         var dead = engine.FindDead(
-            open.SelectMany(each => each.Task.MemberIds().Append(each.Task.ContainerId)).Where(id => id.Length > 0));
-        foreach (var (runner, task) in open)
+            active.SelectMany(each => each.Task.MemberIds().Append(each.Task.ContainerId)).Where(id => id.Length > 0));
+        foreach (var (runner, task) in active)
             if (StatusOf(task, dead.Contains(task.ContainerId), now, !task.MemberIds().All(dead.Contains))
                 is { } status)
                 runner.Report(task, status);

@@ -52,22 +52,22 @@ internal static class PortDetector
     /// <summary>Adds the detected ports to the status of a running container, and delays its running state.</summary>
     public static TaskStatus Apply(TaskRecord task, ContainerObservation running, TaskStatus status, DateTimeOffset now)
     {
-        var (known, mode) = (task.Status, task.Assignment.PortDetection);
+        var (previous, mode) = (task.Status, task.Assignment.PortDetection);
         if (mode == PortDetection.None)
-            return status with { Detected = known.Detected };
-        var exposed = known.Detected?.Exposed ?? ExposedPort(running);
-        var listening = task.Scan is { ChangedAt: null } scan ? scan.Listening : known.Detected?.Listening ?? [];
+            return status with { Detected = previous.Detected };
+        var exposed = previous.Detected?.Exposed ?? ExposedPort(running);
+        var listening = task.Scan is { ChangedAt: null } scan ? scan.Listening : previous.Detected?.Listening ?? [];
         status = status with
         {
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
         };
         var isAwaited = exposed == 0 && AwaitsPort(mode, listening, AgeOf(task, running, now));
-        return !isAwaited || status.State != TaskState.Running || known.State >= TaskState.Running
+        return !isAwaited || status.State != TaskState.Running || previous.State >= TaskState.Running
             ? status
             : status with
             {
                 State = TaskState.Starting,
-                Timestamp = known.Timestamp,
+                Timestamp = previous.Timestamp,
                 Message = "waiting for the task to listen on one port for its domains",
                 Error = listening.IsEmpty ? status.Error : DetectedPorts.Ambiguity(listening),
                 StoredDetails = listening.IsEmpty ? status.StoredDetails : null,

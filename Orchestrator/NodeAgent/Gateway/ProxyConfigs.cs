@@ -29,7 +29,7 @@ internal static class ProxyConfigs
             Services =
             [
                 .. services.Select(service =>
-                    service with { Tasks = [.. serving[service.Id].Select(task => RowOf(task, view))] }),
+                    service with { Tasks = [.. serving[service.Id].Select(task => ConfigOf(task, view))] }),
             ],
             Callers = services.Any(service => !service.VirtualAddresses.IsEmpty) ? [.. CallersOf(view)] : [],
             Certificates = [.. view.Certificates.Values],
@@ -85,7 +85,7 @@ internal static class ProxyConfigs
             .. from service in view.Services.Values
                let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
                where isInMesh || service.Http is not null
-               let entry = RowOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
+               let entry = ConfigOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
                where !entry.Http.Routes.IsEmpty || !entry.VirtualAddresses.IsEmpty || entry.Http.IsAuthServer
                select entry,
         ];
@@ -155,7 +155,7 @@ internal static class ProxyConfigs
     private static HashSet<NetworkId> Callable(NetworkIntent desired, IEnumerable<NetworkId> networks) =>
         [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
 
-    private static ProxyService RowOf(RoutedService service, HashSet<NetworkId> networks) => new()
+    private static ProxyService ConfigOf(RoutedService service, HashSet<NetworkId> networks) => new()
     {
         Id = service.Id,
         Name = service.Name,
@@ -170,7 +170,7 @@ internal static class ProxyConfigs
         BySource = service.BySource,
     };
 
-    private static ProxyTask RowOf(RoutedTask task, NetworkView view) => new()
+    private static ProxyTask ConfigOf(RoutedTask task, NetworkView view) => new()
     {
         Id = task.Id,
         Name = task.Name,

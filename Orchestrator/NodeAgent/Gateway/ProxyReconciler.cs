@@ -113,7 +113,7 @@ internal sealed partial class ProxyReconciler(
             if (!_isRemoved)
                 Report(await ReconcileAsync(desired, ct));
             QueueingProxies =
-                _config.Services.Any(row => row.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
+                _config.Services.Any(service => service.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {

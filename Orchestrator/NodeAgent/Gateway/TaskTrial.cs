@@ -12,19 +12,19 @@ internal static class TaskTrial
     /// <param name="isChecked">the task has a health check or a readiness probe</param>
     public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool isChecked, DateTimeOffset now)
     {
-        var known = task.Status;
+        var previous = task.Status;
         if (task.Assignment.Trial is not { Ticks: > 0 } trial || status.State != TaskState.Running
-            || (known.State >= TaskState.Running && !known.IsOnTrial))
+            || (previous.State >= TaskState.Running && !previous.IsOnTrial))
             return status;
         // The timestamp of a status on trial is the start of the trial. A failed probe starts it again.
-        var since = known.Trial == TrialKind.Node || known is { IsOnTrial: true, IsServing: true }
-            ? known.Timestamp
+        var since = previous.Trial == TrialKind.Node || previous is { IsOnTrial: true, IsServing: true }
+            ? previous.Timestamp
             : now;
         // If the clock was set back, the time that has passed is unknown.
         var isOver = now >= since + trial || now < since;
         if (isOver && status.IsServing)
             return status;
-        if (known.IsOnTrial || (task.Assignment.HasStandby && isChecked))
+        if (previous.IsOnTrial || (task.Assignment.HasStandby && isChecked))
             return status with { Timestamp = since, StoredTrial = TrialKind.Standby };
         return status with
         {

@@ -26,15 +26,15 @@ internal sealed partial class ImageGuard(
     public async Task RunAsync(CancellationToken ct)
     {
         var images = storage.Images;
-        for (var mayHavePins = false; images is not null;)
+        for (var mayHaveProtected = false; images is not null;)
         {
-            if (images.Pushed.IsEmpty && !mayHavePins)
+            if (images.Pushed.IsEmpty && !mayHaveProtected)
             {
                 await _changed.WaitAsync(ct);
                 continue;
             }
             await _changed.WaitAsync(Interval.Delay(Interlocked.Increment(ref _rounds), 0), ct);
-            mayHavePins = !await TryProtectAsync(images, ct) || !images.Pushed.IsEmpty;
+            mayHaveProtected = !await TryProtectAsync(images, ct) || !images.Pushed.IsEmpty;
         }
     }
 

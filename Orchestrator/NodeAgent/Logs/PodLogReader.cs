@@ -22,17 +22,17 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
     public async Task<bool> ReadAsync(
         TaskId task, string name, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
-        var (found, read) = (false, (PodContainerStatus?)null);
+        var (found, lastRead) = (false, (PodContainerStatus?)null);
         while (runners.Find(task)?.View.Task.Status is { } taskStatus)
         {
             var status = taskStatus.Containers.FirstOrDefault(member => member.Name == name);
-            if (status is { State: not PodContainerState.Waiting, ContainerId.Length: > 0 } && status != read
+            if (status is { State: not PodContainerState.Waiting, ContainerId.Length: > 0 } && status != lastRead
                 && await agent.Runtime.InspectAsync(status.ContainerId, ct) is { } container)
             {
                 found = true;
                 options = await CopyAsync(container with { TaskId = task, Member = name }, options, output, ct);
             }
-            read = status;
+            lastRead = status;
             if (!options.Follow || taskStatus.State.IsTerminal())
                 break;
             await Task.Delay(CheckInterval, agent.Clock, ct);

@@ -14,12 +14,12 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
 
     public Task ReadAsync(TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
-        var members = options.SelectsContainers
+        var others = options.SelectsContainers
             ? runners.Find(task)?.View.Task.Assignment.Template.PodContainers().Select(c => c.Name).ToList() ?? []
             : [];
-        return options.AllContainers && members.Count > 0
-            ? ReadAllAsync(task, [.. members, ""], options, output, ct)
-            : ReadOneAsync(task, members.Contains(options.Container) ? options.Container : "", options, output, ct);
+        return options.AllContainers && others.Count > 0
+            ? ReadAllAsync(task, [.. others, ""], options, output, ct)
+            : ReadOneAsync(task, others.Contains(options.Container) ? options.Container : "", options, output, ct);
     }
 
     private async Task ReadAllAsync(

@@ -64,7 +64,7 @@ internal sealed partial class EngineNetworkReconciler(AgentContext agent, KnownN
     private static RuntimeNetwork ToRuntime(RoutedNetwork network) => new(
         network.Id, EngineNames.Of(network.Namespace, network.Name), Attachment: "")
     {
-        ForeignDriver = network.EngineDriver, ConfigFrom = network.ConfigFrom, Options = network.Options,
+        EngineDriver = network.EngineDriver, ConfigFrom = network.ConfigFrom, Options = network.Options,
     };
 
     [LoggerMessage(Level = LogLevel.Debug,

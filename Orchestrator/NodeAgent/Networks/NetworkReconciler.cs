@@ -76,7 +76,7 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     /// <summary>The last view for which clients were moved; null if only a previous daemon has moved any.</summary>
     private NetworkView? _migratedView;
-    private LocalPortPlan _local = LocalPortPlan.Empty;
+    private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
     /// <summary>Incremented when the router or its link is recreated, a network grows, or policies change.</summary>
     private volatile int _generation = 1;
@@ -88,7 +88,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private (NetworkIntent? Desired, string Links, string Resolvers) _repairedSets;
     private string _hostRules = "";
     private string _hostListing = "";
-    private string _names = "";
+    private string _dnsTable = "";
     private DataLink? _link;
 
     private NetworkReconciler(
@@ -147,9 +147,9 @@ internal sealed partial class NetworkReconciler : IDisposable
         NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
     {
         var netns = await RouterNamespace.FindAsync(programs, settings.HostNetns, ct);
-        var work = new NetworkReconciler(programs, settings, netns, logger);
-        await work.Proxy.AdoptAsync(ct);
-        return work;
+        var reconciler = new NetworkReconciler(programs, settings, netns, logger);
+        await reconciler.Proxy.AdoptAsync(ct);
+        return reconciler;
     }
 
     /// <summary>Applies all routes and rules.</summary>
@@ -165,7 +165,7 @@ internal sealed partial class NetworkReconciler : IDisposable
                 await EnsureRouterAsync(intent.View, ct);
             // Allow-lists come first, so that every caller that has a route is already listed.
             await Policies.FilterAsync(intent, isUnknown: _state is null, ct);
-            _local = _local.Next(intent.Published);
+            _hostPorts = _hostPorts.Next(intent.Published);
             await RouteAsync(intent, fullCheck, routed, ct);
             await PublishAsync(intent, fullCheck, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
@@ -280,8 +280,8 @@ internal sealed partial class NetworkReconciler : IDisposable
 
         // VXLAN and WireGuard may swap ports, so an outdated link is removed first.
         var seen = await _router.ObserveAsync(ct);
-        var linked = link.CanReuse(seen.Link);
-        if (seen.Link is not null && !linked)
+        var keepsLink = link.CanReuse(seen.Link);
+        if (seen.Link is not null && !keepsLink)
         {
             await TryAsync(Nft, RouterRules.DropWithoutLink, ct);
             await _router.DeleteLinkAsync(ct);
@@ -293,11 +293,11 @@ internal sealed partial class NetworkReconciler : IDisposable
             await _router.EnsureAsync(seen.Exists, ct);
         var uplink = seen.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
         await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
-        if (!linked)
+        if (!keepsLink)
             await _router.CreateLinkAsync(link, ct);
         else if (seen.Link != $"{link}")
             await _router.ResizeLinkAsync(link, ct);
-        if (!seen.Exists || !linked)
+        if (!seen.Exists || !keepsLink)
         {
             _state = null;
             _generation++;
@@ -324,18 +324,18 @@ internal sealed partial class NetworkReconciler : IDisposable
     private async Task RouteAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
-        var wanted = RouterState.Of(intent.View, intent.Networks, _local.Ports, _settings.HasIpv6, mesh);
-        var before = _state is null ? await _router.ListLeftoversAsync(ct) : new RouterLeftovers([], _state.Links);
-        var redirected = wanted.KeepFormerRoutes(before.Links);
+        var wanted = RouterState.Of(intent.View, intent.Networks, _hostPorts.Ports, _settings.HasIpv6, mesh);
+        var before = _state is null ? await _router.ListLeftoversAsync(ct) : new RouterLeftovers([], _state.Routes);
+        var redirected = wanted.KeepFormerRoutes(before.Routes);
         var change = _state is null
-            ? RouterChange.FromScratch(before.Chains, before.Links, wanted)
+            ? RouterChange.FromScratch(before.Chains, before.Routes, wanted)
             : RouterChange.Between(_state, wanted);
         await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
-        await RunAsync(["ip", "-batch", "-"], change.Links, ct);
+        await RunAsync(["ip", "-batch", "-"], change.Routes, ct);
         await RunAsync(Nft, change.Rules, ct);
         Mesh = mesh;
         routed();
-        WriteNames(intent);
+        WriteDnsTable(intent);
         if (change.Leftovers.Length > 0)
             await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);
         _state = wanted;
@@ -433,7 +433,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         // A published port may lead to a task on a network that this node is not on.
         bool IsRemoved(Flow flow) => !known.Contains(flow.Server)
             && (former.Contains(flow.Server) || subnets.Any(subnet => subnet.Contains(flow.Server))
-                || (flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsEntry(flow.Server)));
+                || (flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsDnatTarget(flow.Server)));
     }
 
     private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
@@ -441,15 +441,15 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     private async Task PublishAsync(NetworkIntent intent, bool fullCheck, bool repair, CancellationToken ct)
     {
-        var local = _local.Ports;
+        var local = _hostPorts.Ports;
         var everywhere = PublishedPorts(intent.View);
         var taken = _guard.Reserve(everywhere, fullCheck);
-        var reserved = everywhere.SelectMany(PortGuard.ReservedOf).ToHashSet();
-        LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. reserved];
+        var resolverPorts = everywhere.SelectMany(PortGuard.ResolverPortsOf).ToHashSet();
+        LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
         TakenPorts =
         [
-            .. taken.Where(port => !reserved.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
-                .Concat(_local.Unmapped.Select(port => $"{port} {LimitReached}"))
+            .. taken.Where(port => !resolverPorts.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
+                .Concat(_hostPorts.Unmapped.Select(port => $"{port} {LimitReached}"))
                 .Order(StringComparer.Ordinal),
         ];
         var rules = HostRules.Text(
@@ -482,7 +482,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         .Where(port => port.Published > 0)
         .Select(port => new LocalPortKey(port.Protocol, null, port.Published))
         .Concat(ProxyRules.GatewayPorts(view).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
-        .Concat(_local.Ports.Select(port => port.Key))
+        .Concat(_hostPorts.Ports.Select(port => port.Key))
         .ToHashSet();
 
     private static int InnerPort(NetworkView view) => DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
@@ -506,18 +506,18 @@ internal sealed partial class NetworkReconciler : IDisposable
         before is not null && before.Self == after.Self && before.DataPort == after.DataPort
         && before.Nodes.Values.SequenceEqual(after.Nodes.Values);
 
-    private void WriteNames(NetworkIntent intent)
+    private void WriteDnsTable(NetworkIntent intent)
     {
         var table = DnsTables.Of(intent.View, intent.Networks, intent.Joining.Values);
         var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
         var path = _settings.NamesFile;
-        if (text == _names && File.Exists(path))
+        if (text == _dnsTable && File.Exists(path))
             return;
         Directory.CreateDirectory(_settings.MemoryDirectory);
         File.WriteAllText(path + ".new", text);
         File.SetUnixFileMode(path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
         File.Move(path + ".new", path, overwrite: true);
-        _names = text;
+        _dnsTable = text;
     }
 
     private async Task RunAsync(ImmutableArray<string> command, string input, CancellationToken ct)

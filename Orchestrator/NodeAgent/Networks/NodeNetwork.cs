@@ -232,12 +232,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 File.Delete(resolver);
             _namespaces.Remove(task.Value);
         });
-        if (_reconciler is { } work)
-            await work.Connector.LeaveAsync(task, ct);
+        if (_reconciler is { } reconciler)
+            await reconciler.Connector.LeaveAsync(task, ct);
     }
 
-    public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => _reconciler is { } work
-        ? work.Connector.EndpointsAsync(ct)
+    public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => _reconciler is { } reconciler
+        ? reconciler.Connector.EndpointsAsync(ct)
         : throw new NetworkException("the networks of this host are not ready yet");
 
     public async Task RemoveAsync(CancellationToken ct)
@@ -259,20 +259,20 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         if (Desired is not { NeedsRouter: true, View: var view })
             return null;
-        if (Description.Error.Length > 0 || _reconciler is not { } work)
+        if (Description.Error.Length > 0 || _reconciler is not { } reconciler)
             return new NetworkFacts { Error = Description.Error };
         bool hasRules;
         using (await _applyLock.AcquireAsync(ct))
-            hasRules = await work.HasRulesAsync(ct);
+            hasRules = await reconciler.HasRulesAsync(ct);
         return new NetworkFacts
         {
             LacksRules = !hasRules,
-            BandwidthError = work.Policies.BandwidthError,
+            BandwidthError = reconciler.Policies.BandwidthError,
             DataPort = view.DataPort,
-            DeviceMtu = work.DeviceMtu,
-            TaskMtu = work.Mtu,
-            PeerPaths = await new ConnectivityCheck(_programs, _settings, work.Netns, _time)
-                .RunAsync(view, work.Mtu, ct),
+            DeviceMtu = reconciler.DeviceMtu,
+            TaskMtu = reconciler.Mtu,
+            PeerPaths = await new ConnectivityCheck(_programs, _settings, reconciler.Netns, _time)
+                .RunAsync(view, reconciler.Mtu, ct),
         };
     }
 
@@ -343,13 +343,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 _urgent.Set();
                 _changed.Set();
             }
-            var changed = routed.Complete is var (number, count) && Acknowledge(number, count);
+            var changed = routed.Complete is var (number, fullSyncs) && Acknowledge(number, fullSyncs);
             var (error, failing) = (proxy.Error, proxy.FailingRoutes);
-            var isDescribed = Describe(before =>
+            var isReported = UpdateDescription(before =>
                 before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
                     ? before
                     : before with { ProxyError = error, FailingRoutes = failing });
-            if (!isDescribed && changed)
+            if (!isReported && changed)
                 Changed();
         }
     }
@@ -358,7 +358,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         var (failures, checkedAt) = (0, _time.GetTimestamp());
         using var routingChanges = NetlinkMonitor.ForRouting(_settings.HostNetns);
-        DescribeRoutes();
+        ReportRoutes();
         while (true)
         {
             await _maintain.WaitAsync(failures == 0 ? HelperPoll : Retry.Delay(failures, 0), ct);
@@ -368,7 +368,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             try
             {
                 if (routingChanges.Drain() != 0 || fullCheck)
-                    DescribeRoutes();
+                    ReportRoutes();
                 await MaintainAsync(fullCheck, ct);
                 failures = 0;
             }
@@ -391,32 +391,32 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             ImmutableArray<int> unreachable = [];
             try
             {
-                if (!_removed && desired.NeedsRouter && _reconciler is { } work)
-                    unreachable = await monitor.ProbeAsync(work.Netns, desired.View, _time, ct);
+                if (!_removed && desired.NeedsRouter && _reconciler is { } reconciler)
+                    unreachable = await monitor.ProbeAsync(reconciler.Netns, desired.View, _time, ct);
             }
             catch (NetworkException)
             {
                 // The other loops report and repair a broken router.
             }
-            Describe(before => before.UnreachablePeers.SequenceEqual(unreachable)
+            UpdateDescription(before => before.UnreachablePeers.SequenceEqual(unreachable)
                 ? before
                 : before with { UnreachablePeers = unreachable });
         }
     }
 
-    private void DescribeRoutes()
+    private void ReportRoutes()
     {
         var routes = HostRoutes.Read(_settings.HostNetns);
-        Describe(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
+        UpdateDescription(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
     }
 
     private async Task MaintainAsync(bool fullCheck, CancellationToken ct)
     {
         using var permit = await _maintenanceLock.AcquireAsync(ct);
-        if (_removed || _reconciler is not { } work)
+        if (_removed || _reconciler is not { } reconciler)
             return;
-        var changed = !work.IsMaintained || _joinError.Length > 0;
-        if (await work.MaintainAsync(fullCheck, ct) is not { } view)
+        var changed = !reconciler.IsMaintained || _joinError.Length > 0;
+        if (await reconciler.MaintainAsync(fullCheck, ct) is not { } view)
             return;
         _joinError = "";
         if (changed)
@@ -445,7 +445,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private async Task InitializeAsync(CancellationToken ct)
     {
         if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
-            Describe(before => before with { PublicKey = key });
+            UpdateDescription(before => before with { PublicKey = key });
         await UseSavedViewAsync(repairs: false, ct);
     }
 
@@ -473,9 +473,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         using var permit = await _applyLock.AcquireAsync(ct);
         NetworkIntent desired;
         ImmutableArray<WaitingTask> waiting;
-        int count;
+        int fullSyncs;
         lock (_gate)
-            (desired, waiting, count) = (_desired, [.. _waiting], _fullSyncs);
+            (desired, waiting, fullSyncs) = (_desired, [.. _waiting], _fullSyncs);
 
         // Until the managers send a view, the kernel's existing configuration is kept.
         if (_removed || desired.View.Self == 0)
@@ -495,9 +495,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
 
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
-        CompleteWaiting(!applies && Acknowledge(desired.View.Number, count), problem, desired, waiting);
+        CompleteWaiting(!applies && Acknowledge(desired.View.Number, fullSyncs), problem, desired, waiting);
         if (applies)
-            PassToProxy(new RoutedState(desired, (desired.View.Number, count)));
+            PassToProxy(new RoutedState(desired, (desired.View.Number, fullSyncs)));
     }
 
     private bool HasEarlierFiles() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
@@ -509,11 +509,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     /// <returns>whether <see cref="Applied"/> has changed</returns>
-    private bool Acknowledge(ulong number, int count)
+    private bool Acknowledge(ulong number, int fullSyncs)
     {
         lock (_gate)
         {
-            var changed = count == _fullSyncs && Applied < number;
+            var changed = fullSyncs == _fullSyncs && Applied < number;
             if (changed)
                 Volatile.Write(ref _applied, number);
             return changed;
@@ -526,10 +526,10 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         foreach (var task in waiting)
             if (problem.Length > 0)
                 task.Done.TrySetException(new NetworkException(problem));
-            else if (_reconciler is { IsMaintained: true } work
-                && ProxyConfigs.IsMeshReady(desired, work.Mesh, task.Task))
-                task.Done.TrySetResult(work.Mtu);
-        if (!Describe(problem.Length > 0 ? problem : _joinError) && changed)
+            else if (_reconciler is { IsMaintained: true } reconciler
+                && ProxyConfigs.IsMeshReady(desired, reconciler.Mesh, task.Task))
+                task.Done.TrySetResult(reconciler.Mtu);
+        if (!UpdateDescription(problem.Length > 0 ? problem : _joinError) && changed)
             Changed();
     }
 
@@ -542,19 +542,19 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             waiting = [.. _waiting];
         foreach (var task in waiting)
             task.Done.TrySetException(error as NetworkException ?? new NetworkException(error.Message, error));
-        Describe(error.Message);
+        UpdateDescription(error.Message);
     }
 
     /// <returns>whether the description has changed</returns>
-    private bool Describe(string error)
+    private bool UpdateDescription(string error)
     {
         var taken = _reconciler?.TakenPorts ?? [];
-        return Describe(before => before.Error == error && before.TakenPorts.SequenceEqual(taken)
+        return UpdateDescription(before => before.Error == error && before.TakenPorts.SequenceEqual(taken)
             ? before
             : before with { Error = error, TakenPorts = taken });
     }
 
-    private bool Describe(Func<NodeNetworking, NodeNetworking> change)
+    private bool UpdateDescription(Func<NodeNetworking, NodeNetworking> change)
     {
         lock (_gate)
         {

@@ -41,10 +41,10 @@ public sealed record SinkContainer
             yield return (
                 Of(task.Assignment, task.ContainerId, PodOptions.MainName.Read(task.Assignment.ServiceLabels)),
                 $"{state} {task.Status.Restarts} {task.Status.Suspension?.Number} {task.Status.Container?.Pid}");
-        foreach (var member in task.Status.Containers)
-            if (member is { ContainerId.Length: > 0, State: not PodContainerState.Waiting })
+        foreach (var other in task.Status.Containers)
+            if (other is { ContainerId.Length: > 0, State: not PodContainerState.Waiting })
                 yield return (
-                    Of(task.Assignment, member.ContainerId, member.Name), $"{member.State} {member.Restarts}");
+                    Of(task.Assignment, other.ContainerId, other.Name), $"{other.State} {other.Restarts}");
     }
 
     private static SinkContainer Of(Assignment task, string id, string name) => new()
@@ -77,7 +77,7 @@ public sealed record SinkPosition
 
 /// <summary>The contents of a sink's progress file.</summary>
 [MessagePackObject]
-public sealed record SinkProgressImage
+public sealed record SinkProgressFile
 {
     [Key(0)] public ImmutableArray<SinkContainer> Containers { get; init; } = [];
 }

@@ -16,7 +16,7 @@ internal sealed partial class SinkProgress(string path, ILogger log)
         try
         {
             if (File.Exists(path))
-                foreach (var row in RecordSerializer.Deserialize<SinkProgressImage>(File.ReadAllBytes(path)).Containers)
+                foreach (var row in RecordSerializer.Deserialize<SinkProgressFile>(File.ReadAllBytes(path)).Containers)
                     _containers[row.Id] = row;
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
@@ -45,8 +45,8 @@ internal sealed partial class SinkProgress(string path, ILogger log)
             return;
         try
         {
-            var image = new SinkProgressImage { Containers = [.. _containers.Values] };
-            DurableFile.Replace(path, RecordSerializer.Serialize(image));
+            var content = new SinkProgressFile { Containers = [.. _containers.Values] };
+            DurableFile.Replace(path, RecordSerializer.Serialize(content));
             _isFailing = false;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -168,7 +168,7 @@ public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment
     public ImmutableArray<string> Aliases { get; init; } = [];
 
     /// <summary>The engine's driver for an engine-managed network; empty for an overlay network.</summary>
-    public string ForeignDriver { get; init; } = "";
+    public string EngineDriver { get; init; } = "";
 
     /// <summary>The engine network that holds the configuration of an engine-managed network.</summary>
     public string ConfigFrom { get; init; } = "";

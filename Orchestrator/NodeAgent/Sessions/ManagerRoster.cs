@@ -28,10 +28,10 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     private ImmutableList<string> _order = [.. configured.Concat(discovered).Distinct(StringComparer.Ordinal)];
     private SessionSettings _settings = new();
     private string? _lastConnected;
-    private string? _hinted;
+    private string? _tryOnce;
     private string? _suggested;
     private volatile bool _hasSession;
-    private string _leader = "";
+    private string _redirect = "";
     private int _failures;
     private int _electionAttempts;
 
@@ -39,7 +39,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     public SessionSettings Settings => Volatile.Read(ref _settings);
 
     /// <summary>null when no manager is known.</summary>
-    public string? Current => Volatile.Read(ref _hinted) ?? Volatile.Read(ref _order).FirstOrDefault();
+    public string? Current => Volatile.Read(ref _tryOnce) ?? Volatile.Read(ref _order).FirstOrDefault();
 
     public bool HasSession => _hasSession;
 
@@ -82,15 +82,15 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         if (Current is { } current)
             Volatile.Write(ref _order, [current, .. _order.Remove(current)]);
         _lastConnected = Current;
-        Volatile.Write(ref _hinted, null);
-        (_leader, _failures, _electionAttempts) = ("", 0, 0);
+        Volatile.Write(ref _tryOnce, null);
+        (_redirect, _failures, _electionAttempts) = ("", 0, 0);
     }
 
     /// <summary>Records that the current manager is not the leader. Call <see cref="Failed"/> next.</summary>
     /// <param name="leader">the leader's <c>ip:port</c> according to that manager; empty if unknown</param>
     public void Redirected(string leader)
     {
-        _leader = leader;
+        _redirect = leader;
         _electionAttempts = _order.Count + 1;
     }
 
@@ -101,19 +101,19 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// <returns>the delay before the next attempt</returns>
     public TimeSpan Failed(double random)
     {
-        var (tried, wasHinted, leader) = (Current, _hinted is not null, _leader);
-        Volatile.Write(ref _hinted, null);
-        (_leader, _hasSession) = ("", false);
+        var (tried, wasTryOnce, leader) = (Current, _tryOnce is not null, _redirect);
+        Volatile.Write(ref _tryOnce, null);
+        (_redirect, _hasSession) = ("", false);
         if (_order.FirstOrDefault() is { } first && first == tried)
             Volatile.Write(ref _order, _order.RemoveAt(0).Add(first));
-        if (leader.Length > 0 && leader != tried && !wasHinted)
+        if (leader.Length > 0 && leader != tried && !wasTryOnce)
         {
-            Volatile.Write(ref _hinted, leader);
+            Volatile.Write(ref _tryOnce, leader);
             return TimeSpan.Zero;
         }
         if (Interlocked.Exchange(ref _suggested, null) is { } suggested)
         {
-            Volatile.Write(ref _hinted, suggested);
+            Volatile.Write(ref _tryOnce, suggested);
             return TimeSpan.Zero;
         }
         _failures++;

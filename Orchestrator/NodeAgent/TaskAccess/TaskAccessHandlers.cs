@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.TaskAccess;
 /// <summary>Serves commands, copies and forwarded connections for the tasks of this node.</summary>
 internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners)
 {
-    private readonly ContainerLookup _containers = new(agent, runners);
+    private readonly ContainerLookup _containers = new(runners);
 
     private readonly ITaskAccess? _access = agent.Runtime switch
     {

@@ -27,7 +27,7 @@ public sealed record LongRequests
         if (task.DrainingSince is not { } since)
             return null;
         if (task.Status.AwaitsLongRequest)
-            return Await(task, seen, since, now);
+            return AwaitRequests(task, seen, since, now);
         // After leaving load balancing a second time, all nodes must learn of that before the drain.
         if (task.LongRequests is not null && now >= since && now < since + TaskStepper.PropagationDelay)
             return new Step.Wait(since + TaskStepper.PropagationDelay);
@@ -39,7 +39,8 @@ public sealed record LongRequests
         return Report(task, isAwaiting: true, now) with { LongRequests = awaited };
     }
 
-    private static Step Await(TaskRecord task, InspectResult.Seen seen, DateTimeOffset since, DateTimeOffset now)
+    private static Step AwaitRequests(
+        TaskRecord task, InspectResult.Seen seen, DateTimeOffset since, DateTimeOffset now)
     {
         var haveRequestsEnded = seen.ProbedAt is not null && !seen.IsActive;
         if (now < since || now >= since + task.Grace || haveRequestsEnded)

@@ -14,7 +14,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
-    private readonly ConcurrentDictionary<TaskId, TaskId> _successors = new();
+    private readonly ConcurrentDictionary<TaskId, TaskId> _replacementOf = new();
     private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _withoutRunner = [];
     private readonly Dictionary<TaskRunner, Task> _work = [];
     private readonly Signal _emptied = new(agent.Clock);
@@ -22,7 +22,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
     private BackupReads? _backupReads;
     private bool _listed;
-    private volatile bool _anyShares;
+    private volatile bool _anyTaskShares;
 
     /// <summary>Completes unless another host is connected as this node. Container restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
@@ -60,8 +60,8 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             var task = runner?.View.Task ?? Add(TaskRecord.New(assigned), isFresh: false);
             if (assigned is { Desired: TaskState.Ready, StartsAfter: { } predecessor } && Find(predecessor) is not null)
             {
-                _successors[predecessor] = assigned.TaskId;
-                StartSuccessor(predecessor);
+                _replacementOf[predecessor] = assigned.TaskId;
+                StartReplacement(predecessor);
             }
             return task;
         }
@@ -119,7 +119,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             listed = null;
         isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
         var view = TaskProgress.NewView(task, listed, isFresh);
-        _anyShares |= !task.Assignment.Shared.IsEmpty;
+        _anyTaskShares |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
             ReasonToWait = ReasonToWait, BeforeRestart = BeforeRestartAsync,
@@ -167,18 +167,18 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (status.State.IsTerminal())
         {
             agent.Files.Remove(task);
-            StartSuccessor(task);
+            StartReplacement(task);
         }
-        if (status.State != TaskState.Running || !_anyShares)
+        if (status.State != TaskState.Running || !_anyTaskShares)
             return;
         foreach (var runner in All())
             if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
                 runner.Retry();
     }
 
-    private void StartSuccessor(TaskId predecessor)
+    private void StartReplacement(TaskId predecessor)
     {
-        if (_successors.TryGetValue(predecessor, out var successor) && Find(predecessor) is { } old)
+        if (_replacementOf.TryGetValue(predecessor, out var successor) && Find(predecessor) is { } old)
             Find(successor)?.StartAfter(old.View.Task);
     }
 
@@ -195,7 +195,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         await CloneCheck.WaitAsync(ct);
         // Without a pause container, the task gets a new network namespace.
-        foreach (var runner in _anyShares && !task.IsPod ? All() : [])
+        foreach (var runner in _anyTaskShares && !task.IsPod ? All() : [])
             if (LosesNetwork(runner.View, task.TaskId))
                 runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
         await StoppedReads.CancelAsync(task.Assignment, ct);
@@ -214,7 +214,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         {
             _runners.TryRemove(KeyValuePair.Create(runner.TaskId, runner));
             _work.Remove(runner);
-            _successors.TryRemove(runner.TaskId, out _);
+            _replacementOf.TryRemove(runner.TaskId, out _);
         }
         events.Changed();
         if (_runners.IsEmpty)

@@ -180,9 +180,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
         var members = task.Template.PodContainers()
             .Select(member =>
-                (member.Name, Spec: InMember(member.Name, () => ToRuntime(task.ViewOf(member), member))))
+                (member.Name, Spec: WithNamedErrors(member.Name, () => ToRuntime(task.ViewOf(member), member))))
             .ToArray();
-        main = await JoinAsync(main with { Notify = notify }, task, ct);
+        main = await JoinNetworksAsync(main with { Notify = notify }, task, ct);
         await Scratch.CreateAsync(
             [.. main.Scratch, .. members.SelectMany(member => member.Spec.Scratch)], starts: false, ct);
         if (!record.IsPod)
@@ -192,7 +192,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels),
         };
         foreach (var (name, runtimeTask) in members)
-            await InMemberAsync(name, () => agent.Runtime.PrepareAsync(
+            await WithNamedErrorsAsync(name, () => agent.Runtime.PrepareAsync(
                 runtimeTask with
                 {
                     Name = $"{main.Name}.{name}", Pod = role with { Member = name }, ResolverFile = main.ResolverFile,
@@ -205,7 +205,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private Task StartMemberAsync(Assignment task, StartMember start, Action<string> notify, CancellationToken ct) =>
         task.Template.PodContainers().FirstOrDefault(member => member.Name == start.Name) is not { } member
             ? agent.Runtime.StartAsync(start.ContainerId, ct)
-            : InMemberAsync(start.Name, async () =>
+            : WithNamedErrorsAsync(start.Name, async () =>
             {
                 notify(await BeforeStartAsync(task.ViewOf(member), member, ct));
                 await (start.IsRestart
@@ -267,7 +267,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         await agent.Runtime.RestartAsync(task.ContainerId, ct);
     }
 
-    private static RuntimeTask InMember(string member, Func<RuntimeTask> work)
+    private static RuntimeTask WithNamedErrors(string member, Func<RuntimeTask> work)
     {
         try
         {
@@ -279,7 +279,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         }
     }
 
-    private static async Task InMemberAsync(string member, Func<Task> work)
+    private static async Task WithNamedErrorsAsync(string member, Func<Task> work)
     {
         try
         {
@@ -294,7 +294,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private static RuntimeException PrefixError(string member, RuntimeException e) =>
         new(e.Failure, $"container {member}: {e.Message}", e) { Details = e.Details };
 
-    private async Task<RuntimeTask> JoinAsync(RuntimeTask runtimeTask, Assignment task, CancellationToken ct)
+    private async Task<RuntimeTask> JoinNetworksAsync(RuntimeTask runtimeTask, Assignment task, CancellationToken ct)
     {
         if (task.Networks.IsEmpty)
             return runtimeTask;
@@ -311,7 +311,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         new(joined.Network.Id, EngineNames.Of(joined.Network.Namespace, joined.Network.Name), attachment)
         {
             Aliases = joined.Aliases,
-            ForeignDriver = joined.Network.EngineDriver,
+            EngineDriver = joined.Network.EngineDriver,
             ConfigFrom = joined.Network.ConfigFrom,
             Options = joined.Network.Options,
             DriverOptions = joined.DriverOptions,

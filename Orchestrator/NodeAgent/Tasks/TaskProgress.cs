@@ -142,10 +142,10 @@ public static class TaskProgress
             Failures = failures,
             RetryAt = moment.Now + Retry.Delay(failures, moment.Random),
         };
-        var blocks = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask
+        var blocksStart = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask
             && !task.Dropped;
         return new TaskAndContainer(
-            blocks && task.Status.Error != error.Message
+            blocksStart && task.Status.Error != error.Message
                 ? task with { Status = task.Status.WithError(error.Message) }
                 : task,
             call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask

@@ -103,7 +103,7 @@ internal sealed class TaskRunner(
         {
             var view = View;
             await prober.SyncAsync(view);
-            await sidecars.FollowAsync(view);
+            await sidecars.SyncAsync(view);
             switch (TaskStepper.Next(view.Task, view.Seen, agent.Now))
             {
                 case Step.Forget:

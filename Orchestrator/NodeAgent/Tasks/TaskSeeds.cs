@@ -35,7 +35,7 @@ internal sealed class TaskSeeds(AgentContext agent)
             using var volumeLock = await _volumes.EnterAsync(mount.Source, ct);
             try
             {
-                var seed = await SeedAsync(task.TaskId, mount, uploads.EntriesOf(secret), ct);
+                var seed = await PlanSeedAsync(task.TaskId, mount, uploads.EntriesOf(secret), ct);
                 if (!await TryApplyAsync(seed, secret, ct))
                     blocked.Add(secret.UploadTarget());
             }
@@ -65,7 +65,7 @@ internal sealed class TaskSeeds(AgentContext agent)
     }
 
     /// <summary>Accepts any copy of the volume: the task's preparation has verified that it is current.</summary>
-    private async Task<VolumeSeed> SeedAsync(
+    private async Task<VolumeSeed> PlanSeedAsync(
         TaskId starting, Mount mount, List<BundleEntry> entries, CancellationToken ct)
     {
         var volume = new VolumeReference

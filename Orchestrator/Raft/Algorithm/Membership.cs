@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Orchestrator.Core.Primitives;
 
@@ -26,6 +27,7 @@ public sealed record Member(MemberId Id, string Node, string Address, bool Votes
 /// one.
 /// </summary>
 /// <param name="Value">0 = none</param>
+[SuppressMessage("Design", "CA1036", Justification = "The order only serves sorted collections.")]
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 {
     public static MemberId None { get; }

@@ -6,13 +6,13 @@ namespace Orchestrator.Raft.Log;
 internal static class SnapshotFile
 {
     /// <summary>Null if the file is damaged or has another index.</summary>
-    /// <param name="first">the membership to assume for a format 1 snapshot</param>
+    /// <param name="initial">the membership to assume for a format 1 snapshot</param>
     /// <exception cref="LogException">the file is unreadable, its key is missing, or its version is newer</exception>
-    public static StoredSnapshot? Load(LogEnv env, ulong index, Membership first)
+    public static StoredSnapshot? Load(LogEnv env, ulong index, Membership initial)
     {
         var path = DataFiles.Snapshot(env.Directory, index);
         var snapshot = IsFirstFormat(path)
-            ? SnapshotContent.ParseFirstFormat(AtomicFile.Read(path), first)
+            ? SnapshotContent.ParseFirstFormat(AtomicFile.Read(path), initial)
             : Content(env, path) is { } content ? SnapshotContent.Parse(content, path) : null;
         return snapshot?.Position.Index == index ? snapshot : null;
     }

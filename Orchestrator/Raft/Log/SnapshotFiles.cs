@@ -21,13 +21,13 @@ public sealed partial class SnapshotFiles(LogEnv env)
     public ulong Removable => Indexes() is [.., var older, _] ? older : 0;
 
     /// <summary>The newest snapshot that can be read, and which newer ones cannot.</summary>
-    /// <param name="first">assumed for format 1; snapshots of another incarnation (Raft group) are ignored</param>
-    internal LoadedSnapshot Load(Membership first)
+    /// <param name="initial">assumed for format 1; snapshots of another incarnation (Raft group) are ignored</param>
+    internal LoadedSnapshot Load(Membership initial)
     {
         var damaged = ImmutableArray.CreateBuilder<ulong>();
-        foreach (var index in Indexes().Reverse().Where(index => !IsForeign(index, first)))
+        foreach (var index in Indexes().Reverse().Where(index => !IsOfOtherGroup(index, initial)))
         {
-            if (SnapshotFile.Load(env, index, first) is { } snapshot)
+            if (SnapshotFile.Load(env, index, initial) is { } snapshot)
             {
                 _newest = index;
                 return new LoadedSnapshot(snapshot, damaged.ToImmutable());
@@ -62,9 +62,9 @@ public sealed partial class SnapshotFiles(LogEnv env)
     }
 
     /// <summary>Deletes snapshots of another incarnation, left by an interrupted or finished forced recovery.</summary>
-    public void DropForeign(Membership first)
+    public void DropOtherGroups(Membership initial)
     {
-        foreach (var index in Indexes().Where(index => IsForeign(index, first)))
+        foreach (var index in Indexes().Where(index => IsOfOtherGroup(index, initial)))
         {
             LogForeign(DataFiles.Snapshot(env.Directory, index));
             env.Disk.Delete(DataFiles.Snapshot(env.Directory, index));
@@ -73,10 +73,10 @@ public sealed partial class SnapshotFiles(LogEnv env)
     }
 
     /// <summary>Rewrites format 1 snapshots, encrypted and with the membership.</summary>
-    public void Upgrade(Membership first)
+    public void Upgrade(Membership initial)
     {
         foreach (var index in Indexes().Where(i => SnapshotFile.IsFirstFormat(DataFiles.Snapshot(env.Directory, i))))
-            if (SnapshotFile.Load(env, index, first) is { } snapshot)
+            if (SnapshotFile.Load(env, index, initial) is { } snapshot)
                 SnapshotFile.Write(env, index, Content(snapshot));
     }
 
@@ -105,14 +105,14 @@ public sealed partial class SnapshotFiles(LogEnv env)
     internal static StreamedContent Content(StoredSnapshot snapshot) =>
         SnapshotContent.Of(snapshot.Position, snapshot.Membership, output => output.Write(snapshot.State.Span));
 
-    private bool IsForeign(ulong index, Membership first)
+    private bool IsOfOtherGroup(ulong index, Membership initial)
     {
         var path = DataFiles.Snapshot(env.Directory, index);
         if (SnapshotFile.IsFirstFormat(path))
             return false;
         using var reader = SnapshotFile.OpenContent(env, path);
         return reader is not null && SnapshotContent.ReadMembership(reader) is { } members
-            && members.Incarnation != first.Incarnation;
+            && members.Incarnation != initial.Incarnation;
     }
 
     private ImmutableArray<ulong> Indexes() => DataFiles.Indexes(env.Directory, DataFiles.SnapshotSuffix);

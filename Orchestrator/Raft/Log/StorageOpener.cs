@@ -71,7 +71,7 @@ internal sealed class StorageOpener
         snapshots.Upgrade(member.Initial);
         snapshots.QuarantineDamaged(snapshot.Damaged);
         snapshots.DropKeyless();
-        snapshots.DropForeign(member.Initial);
+        snapshots.DropOtherGroups(member.Initial);
         var context = new StorageContext
         {
             Env = env,

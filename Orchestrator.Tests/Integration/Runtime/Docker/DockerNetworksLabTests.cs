@@ -53,7 +53,7 @@ public sealed class DockerNetworksLabTests : DockerLab
     public async Task A_network_of_another_driver_gives_its_own_addresses()
     {
         await Lab.DockerAsync(1, "network", "create", "--config-only", "--subnet", "192.168.55.0/24", "lan-settings");
-        var lan = new RuntimeNetwork(new NetworkId("net3"), "lan", "") { ForeignDriver = "bridge", ConfigFrom = "lan-settings" };
+        var lan = new RuntimeNetwork(new NetworkId("net3"), "lan", "") { EngineDriver = "bridge", ConfigFrom = "lan-settings" };
         var id = await StartAsync(Next("sleep 1000") with { Networks = [lan] });
         Assert.That(await Lab.DockerAsync(1, "exec", id, "ip", "-o", "-4", "addr"), Does.Contain("192.168.55."));
     }

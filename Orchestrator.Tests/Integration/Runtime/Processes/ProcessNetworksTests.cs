@@ -196,7 +196,7 @@ public sealed class ProcessNetworksTests
     {
         var task = ProcessHost.Shell("true") with
         {
-            NodeNetwork = node, Networks = driver.Length == 0 ? [] : [Network with { ForeignDriver = driver }],
+            NodeNetwork = node, Networks = driver.Length == 0 ? [] : [Network with { EngineDriver = driver }],
         };
         var e = await Failing.Of(() => _host.Runtime.PrepareAsync(task, default));
         Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Rejected));

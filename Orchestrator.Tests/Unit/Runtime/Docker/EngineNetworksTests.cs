@@ -170,7 +170,7 @@ public sealed class EngineNetworksTests
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
         var lan = new RuntimeNetwork(new NetworkId("net3"), "lan", "")
         {
-            ForeignDriver = "macvlan", ConfigFrom = "lan-settings", Aliases = ["db"], Options = StringMap.Empty.Add("a", "b"),
+            EngineDriver = "macvlan", ConfigFrom = "lan-settings", Aliases = ["db"], Options = StringMap.Empty.Add("a", "b"),
         };
         await runtime.PrepareAsync(Task("t1", lan), default);
         Assert.That(SentJson.Said(_engine.Network("lan")), Is.EqualTo("""

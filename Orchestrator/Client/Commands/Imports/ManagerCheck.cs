@@ -42,14 +42,14 @@ internal static class ManagerCheck
         var subject = $"service {move.Old.Name}";
         var spec = WithExistingObjects(move, cluster);
         var placement = await run.Api.PlanPlacementAsync(spec, ct);
-        if (move.DataHosts.Count > 0 && !move.Old.IsHandedOver)
+        if (move.DataHosts.Count > 0 && !move.Old.HasLeftSwarm)
             placement = await run.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
         if (!checksPlacement)
             return;
         if (move.Old.IsGlobal && placement.Tasks > move.Record.Running && WritesToHost(move.Old, cluster))
             findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
                 + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
-        if (move.Old.IsHandedOver)
+        if (move.Old.HasLeftSwarm)
             return;
         // Check each host too: all tasks might fit on only some of the hosts, where they would share a copy.
         foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && move.Record.Running > 0))

@@ -33,11 +33,11 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
                 import.Log($"Binding volume {name} to node {host}");
                 await Run.Api.ResetVolumeAsync(name, node, copy: name, ct);
             }
-            await MarkAsync(CutoverPhase.Switching, ct);
+            await StorePhaseAsync(CutoverPhase.Switching, ct);
             foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
                 await CreateAsync(move, credentials[move.Old.Name], ct);
             await WatchAsync(ct);
-            await MarkAsync(CutoverPhase.Moved, ct);
+            await StorePhaseAsync(CutoverPhase.Moved, ct);
         });
     }
 
@@ -45,7 +45,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     {
         foreach (var move in plan.Services)
         {
-            if (!move.Old.IsHandedOver)
+            if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
             await import.Old.ClaimAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.Hold]), ct);
         }
@@ -99,7 +99,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     }
 
     /// <summary>Also makes the previous spec a stopped one: <c>docker service rollback</c> starts nothing.</summary>
-    private async Task MarkAsync(CutoverPhase phase, CancellationToken ct)
+    private async Task StorePhaseAsync(CutoverPhase phase, CancellationToken ct)
     {
         foreach (var move in plan.Services)
             await import.Old.ChangeClaimedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);

@@ -25,7 +25,7 @@ internal sealed class AppliedNamespace
     public required NamespaceStep Step { get; init; }
 
     /// <summary>By origin, the configs that store the given objects.</summary>
-    public required IReadOnlyDictionary<string, TaskFileSpecDto> Records { get; init; }
+    public required IReadOnlyDictionary<string, TaskFileSpecDto> Configs { get; init; }
 
     /// <summary>The origins of the stored objects that are deleted, or whose services are gone.</summary>
     public required IReadOnlySet<string> Removed { get; init; }
@@ -77,17 +77,17 @@ internal sealed class AppliedNamespace
         var state = await targets.ReadStateAsync(ns, isDefined, ct);
         var steps = ComposeFiles.Read(run, () => new ApplySteps(ns, state, given, []), areManifests: true);
         ComposeFiles.Warn(run, steps.NewWarnings(given.Select(obj => obj.Location.Source)));
-        var records = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
+        var configs = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A stored Namespace would keep its namespace from being removed.
         foreach (var obj in given.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
-            if ((records[KubeName.Of(obj).Origin] = StoredObject.RequestFor(obj)).Data?.Length
+            if ((configs[KubeName.Of(obj).Origin] = StoredObject.RequestFor(obj)).Data?.Length
                 >= TaskFileSpecDto.ConfigBytes)
                 throw CliException.Usage(
                     $"{KubeName.Of(obj)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
                     $"at {obj.Location}");
         return new AppliedNamespace(state)
         {
-            Step = await CheckAsync(targets, ns, state, steps, ct), Records = records, Removed = steps.Orphaned,
+            Step = await CheckAsync(targets, ns, state, steps, ct), Configs = configs, Removed = steps.Orphaned,
             Uses = steps.Uses,
         };
     }
@@ -127,7 +127,7 @@ internal sealed class AppliedNamespace
         return new AppliedNamespace(state)
         {
             Step = await CheckAsync(targets, ns, state, steps, ct),
-            Records = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
+            Configs = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
             Removed = steps.Orphaned.Union(deleted),
         };
     }
@@ -166,7 +166,7 @@ internal sealed class AppliedNamespace
         var stored = Removed.Contains(name.Origin) ? null : _stored.GetValueOrDefault(name.Origin);
         if (stored is null && !LiveOrigins(State).Contains(name.Origin))
             return "created";
-        return stored?.Has(Records[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
+        return stored?.Has(Configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
     }
 
     /// <summary>Whether the command changes a service, file, backup policy or quota of this object.</summary>
@@ -206,23 +206,23 @@ internal sealed class AppliedNamespace
     {
         var api = Step.Run.Api;
         var kind = TaskFileClient.Config;
-        foreach (var (origin, record) in Records)
+        foreach (var (origin, config) in Configs)
             if (_stored.GetValueOrDefault(origin) is not { } stored)
-                yield return Write("create", origin, record, ct => api.CreateFileAsync(kind, record, ct));
-            else if (!stored.Has(record))
+                yield return Write("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
+            else if (!stored.Has(config))
                 yield return Write(
-                    "rotate", origin, record, ct => api.CreateFileVersionAsync(kind, stored.Config.Id, record, ct));
+                    "rotate", origin, config, ct => api.CreateFileVersionAsync(kind, stored.Config.Id, config, ct));
         foreach (var (origin, stored) in _stored)
-            if (Removed.Contains(origin) && !Records.ContainsKey(origin))
+            if (Removed.Contains(origin) && !Configs.ContainsKey(origin))
                 yield return Write("remove", origin, null, ct => api.RemoveFileAsync(kind, stored.Config.Id, ct));
     }
 
-    private StackRequest Write(string verb, string origin, TaskFileSpecDto? record, Func<CancellationToken, Task> send)
+    private StackRequest Write(string verb, string origin, TaskFileSpecDto? config, Func<CancellationToken, Task> send)
     {
-        var name = (_stored.GetValueOrDefault(origin)?.Config.Spec ?? record)!.Name!;
+        var name = (_stored.GetValueOrDefault(origin)?.Config.Spec ?? config)!.Name!;
         return new(Step.Run, $"{verb} config", name, send)
         {
-            Subject = origin, Body = record, Phase = DeploymentPhases.Finish,
+            Subject = origin, Body = config, Phase = DeploymentPhases.Finish,
             MapError = StackRequest.NeedsAdministrator,
         };
     }

@@ -140,7 +140,7 @@ internal sealed class HelmRelease
     private IEnumerable<PlannedService> Ordered()
     {
         string[] previous = [];
-        foreach (var hook in HooksOf($"pre-{_action}"))
+        foreach (var hook in HookJobsOf($"pre-{_action}"))
         {
             yield return WithDependencies(hook, previous);
             previous = [$"{hook.Spec.Name}:completed"];
@@ -151,7 +151,7 @@ internal sealed class HelmRelease
             yield return WithDependencies(workload, HookOf(workload.Spec.Labels) is null ? previous : []);
         var servers = workloads.Where(item => item.Spec.Mode?.ReplicatedJob is null).Select(item => item.Spec.Name!);
         previous = [.. previous.Concat(servers).Take(Core.Model.StartOrder.MaxServices)];
-        foreach (var hook in HooksOf($"post-{_action}"))
+        foreach (var hook in HookJobsOf($"post-{_action}"))
         {
             yield return WithDependencies(hook, previous);
             previous = [$"{hook.Spec.Name}:completed"];
@@ -168,7 +168,7 @@ internal sealed class HelmRelease
         return awaited.Length == 0 ? service : WithLabel(service, label, string.Join(',', awaited));
     }
 
-    private IEnumerable<PlannedService> HooksOf(string phase) => Plan.Services
+    private IEnumerable<PlannedService> HookJobsOf(string phase) => Plan.Services
         .Where(service => IsHookJob(service) && HookOf(service.Spec.Labels)!.Events.Contains(phase))
         .OrderBy(service => HookOf(service.Spec.Labels)!.Weight).ThenBy(service => service.Key, StringComparer.Ordinal)
         .Select(service => service with { Spec = ForPhase(service.Spec, phase) });

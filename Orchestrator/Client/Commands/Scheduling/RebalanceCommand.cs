@@ -1,4 +1,3 @@
-using System.Globalization;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Rendering;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Orchestrator.Client.Specs;
-using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.ServiceNames;
 

@@ -21,10 +21,10 @@ internal static class PodImages
         if (auth == RegistryCredentials.None)
             auth = await FindCredentialsAsync(run, spec, ct) ?? auth;
         var when = ImageFlags.WhenToResolve(run);
-        foreach (var member in spec.PodContainers())
+        foreach (var podContainer in spec.PodContainers())
         {
-            var view = AsService(member);
-            var (container, old) = (view.Container(), before.GetValueOrDefault(member.Name!));
+            var view = AsService(podContainer);
+            var (container, old) = (view.Container(), before.GetValueOrDefault(podContainer.Name!));
             var isNamed = container.Image != old;
             var isNewTag = old is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(old);
             if (when == ImageFlags.Changed && !isNewTag)
@@ -40,16 +40,16 @@ internal static class PodImages
     /// <summary>For one container's update. A service stores one registry's login; the main image's wins.</summary>
     /// <returns>null keeps the stored credentials</returns>
     public static async Task<string?> CredentialsAsync(
-        Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
+        Invocation run, ServiceSpecDto spec, PodContainerDto podContainer, CancellationToken ct)
     {
-        var image = member.ContainerSpec?.Image;
+        var image = podContainer.ContainerSpec?.Image;
         var (mainRegistry, registry) =
             (ImagePinning.RegistryOf(spec.Container().Image), ImagePinning.RegistryOf(image));
         if (registry != mainRegistry && mainRegistry is not null
             && await new CredentialStore(run.Context).FindAsync(mainRegistry, ct) is { } found)
         {
             run.Error.WriteLine(
-                $"Warning: container {member.Name} gets no credentials: a service stores those of one "
+                $"Warning: container {podContainer.Name} gets no credentials: a service stores those of one "
                 + $"registry, and the main image uses {mainRegistry}");
             return found.ToHeader();
         }
@@ -71,8 +71,8 @@ internal static class PodImages
 
     private static async Task<string?> FindCredentialsAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
-        foreach (var member in spec.PodContainers())
-            if (ImageName.TryParse(member.ContainerSpec?.Image, out var image)
+        foreach (var podContainer in spec.PodContainers())
+            if (ImageName.TryParse(podContainer.ContainerSpec?.Image, out var image)
                 && await new CredentialStore(run.Context).FindAsync(image.Registry, ct) is { } found)
                 return found.ToHeader();
         return null;

@@ -27,8 +27,8 @@ internal static class PrettyService
         WriteRollout(text, "RollbackConfig", spec.RollbackConfig);
         WriteContainer(text, "ContainerSpec", spec.TaskTemplate?.ContainerSpec);
         WriteResources(text, spec.TaskTemplate?.Resources);
-        foreach (var member in spec.TaskTemplate?.Pod?.Containers ?? [])
-            WriteMember(text, member);
+        foreach (var container in spec.TaskTemplate?.Pod?.Containers ?? [])
+            WritePodContainer(text, container);
         WriteRestart(text, spec.TaskTemplate?.RestartPolicy);
         text.Line("Log Driver", spec.TaskTemplate?.LogDriver?.Name);
         text.Map("Log Options", spec.TaskTemplate?.LogDriver?.Options);
@@ -89,14 +89,14 @@ internal static class PrettyService
         text.Line("Order", config.Order, 1);
     }
 
-    private static void WriteMember(PrettyText text, PodContainerDto member)
+    private static void WritePodContainer(PrettyText text, PodContainerDto container)
     {
-        var kind = member.Kind == PodContainerDto.Init ? "Init container" : "Sidecar";
-        WriteContainer(text, $"{kind} {member.Name}", member.ContainerSpec);
-        text.List("Options", member.Options?.Select(option => $"{option.Key}={option.Value}"), 1);
-        if (member.Resources?.Reservations is { } reserved)
+        var kind = container.Kind == PodContainerDto.Init ? "Init container" : "Sidecar";
+        WriteContainer(text, $"{kind} {container.Name}", container.ContainerSpec);
+        text.List("Options", container.Options?.Select(option => $"{option.Key}={option.Value}"), 1);
+        if (container.Resources?.Reservations is { } reserved)
             text.List("Reservations", AmountsOf(reserved.NanoCpus, reserved.MemoryBytes, pids: 0), 1);
-        if (member.Resources?.Limits is { } limits)
+        if (container.Resources?.Limits is { } limits)
             text.List("Limits", AmountsOf(limits.NanoCpus, limits.MemoryBytes, limits.Pids), 1);
     }
 

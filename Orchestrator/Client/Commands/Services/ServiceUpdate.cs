@@ -70,12 +70,12 @@ internal static class ServiceUpdate
         await SpecBuilder.UpdateAsync(run, spec, ct);
         if (wasAutoscaled && run.Has("--replicas") && AutoscaledService.PolicyOf(spec) is not null)
             throw AutoscaledService.CannotScale(name);
-        var member = spec.PodContainers().FirstOrDefault(item => item.Name == run.Text(PodFlags.Container));
+        var podContainer = spec.PodContainers().FirstOrDefault(item => item.Name == run.Text(PodFlags.Container));
         string? auth = null;
-        if (member is null)
+        if (podContainer is null)
             auth = await ImagePinning.ResolveAsync(run, spec, image, ct);
         else if (run.IsOn(ImageFlags.WithAuth))
-            auth = await PodImages.CredentialsAsync(run, spec, member, ct);
+            auth = await PodImages.CredentialsAsync(run, spec, podContainer, ct);
         return await PodImages.PinAsync(run, spec, podImages, auth, ct);
     }
 }

@@ -18,9 +18,9 @@ internal static class BuildNames
         Invocation run, StackPlan plan, CancellationToken ct)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
-        var built = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
+        var builtNow = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
         var pushed = await PrivateTagsAsync(run, ct);
-        if ((built.Count == 0 && pushed.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
+        if ((builtNow.Count == 0 && pushed.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
             return names;
         var stored = await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
         var running = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
@@ -36,7 +36,7 @@ internal static class BuildNames
             var expectsBuild = (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
                 && plan.BuildableImages.Contains(image)
                 && !running.Contains(PrivateImages.RepositoryOf(image));
-            var isPrivate = built.Contains(image)
+            var isPrivate = builtNow.Contains(image)
                 ? buildsPrivately || runsPrivate
                 : pushed.Contains(privateName) && (runsPrivate || expectsBuild);
             if (isPrivate)

@@ -50,7 +50,7 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
         else if (!IsName(prefix))
             source["prefix"].Error("is not a valid start of a variable name");
         else
-            foreach (var (key, file) in files.All(kind, selector["name"], selector["optional"].IsTrue))
+            foreach (var (key, file) in files.AllKeys(kind, selector["name"], selector["optional"].IsTrue))
                 Define(prefix + key, new Variable(null, file));
     }
 

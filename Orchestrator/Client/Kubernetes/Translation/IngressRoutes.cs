@@ -163,7 +163,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
             set.ReportUnresolved(name, $"there is no Service {Excerpt.Of(name.Text!)}");
         else if (port is null)
             backend["port"].Error($"Service {name.Text} has no port {Excerpt.Of(portName ?? $"{number}")}");
-        else if (service.PortName is not null)
+        else if (service.SlotPortName is not null)
             name.Error($"a route leads to all pods of a workload, but Service {name.Text} selects a single pod: use "
                 + "the type NodePort to reach that pod");
         else if (service.Backends.Length > 1)

@@ -54,7 +54,7 @@ internal sealed class KeyFiles
         return file;
     }
 
-    public IEnumerable<KeyValuePair<string, KeyFile>> All(string kind, Field name, bool isOptional)
+    public IEnumerable<KeyValuePair<string, KeyFile>> AllKeys(string kind, Field name, bool isOptional)
     {
         if (_objects.TryGetValue((kind, name.Text!), out var keys))
             return keys;

@@ -83,7 +83,7 @@ internal sealed class NodePorts
         PortConfigDto Config(uint published) => new()
         {
             Protocol = port.Protocol, TargetPort = target, PublishedPort = published,
-            PublishMode = "ingress", Name = service.PortName,
+            PublishMode = "ingress", Name = service.SlotPortName,
         };
     }
 }

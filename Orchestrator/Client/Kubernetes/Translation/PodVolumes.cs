@@ -128,7 +128,7 @@ internal sealed class PodVolumes
                 : null;
         _ = volume["ephemeral"]; // marks the field as translated: it becomes a scratch volume
         if (volume["hostPath"].Exists)
-            return VolumeClaims.Bind(volume["hostPath"], creates: true);
+            return VolumeClaims.BindMount(volume["hostPath"], creates: true);
         return volume["nfs"].Exists
             ? VolumeClaims.Nfs(volume["nfs"], [])
             : Scratch(volume["name"].Text!, volume["emptyDir"]);

@@ -43,7 +43,7 @@ internal sealed class ProjectedFiles(Field volume, Workload workload, ObjectSet 
             return;
         var (name, isOptional, items) = (source[nameField], source["optional"].IsTrue, source["items"].Items);
         if (items.Length == 0)
-            foreach (var (key, file) in files.All(kind, name, isOptional))
+            foreach (var (key, file) in files.AllKeys(kind, name, isOptional))
                 _files[key] = new ProjectedFile(file, mode);
         foreach (var item in items)
             Add(item, files.Find(kind, name, item["key"], isOptional), mode);

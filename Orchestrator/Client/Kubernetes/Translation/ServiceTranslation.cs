@@ -38,7 +38,7 @@ internal sealed class ServiceTranslation
             // Without a port map, every port would lead to the tasks.
             Services = Ports.Length > 0 && !isHeadless && Ports.All(port => port.Target is null)
                 ? []
-                : [.. Backends.Select(EntryOf)],
+                : [.. Backends.Select(BackendNameOf)],
             Ports = [.. Ports.Where(port => port.Target is not null || Backends.Length == 0).Select(port =>
                 new ServiceNamePortDto
                 {
@@ -63,9 +63,9 @@ internal sealed class ServiceTranslation
     public PlannedServiceName Name { get; }
 
     /// <summary>The port name that restricts published ports to one pod; null for whole workloads.</summary>
-    public string? PortName => Backends is [var backend] ? SlotTargets.PortNameOf(EntryOf(backend)) : null;
+    public string? SlotPortName => Backends is [var backend] ? SlotTargets.PortNameOf(BackendNameOf(backend)) : null;
 
-    private string EntryOf(Workload backend) =>
+    private string BackendNameOf(Workload backend) =>
         backend.Source.Kind == "StatefulSet" && ServiceBackends.OrdinalOf(Source.Spec["selector"]) is { } ordinal
             ? SlotTargets.Entry(backend.ServiceName, ordinal + 1)
             : backend.ServiceName;

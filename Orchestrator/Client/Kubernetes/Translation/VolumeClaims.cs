@@ -99,7 +99,7 @@ internal sealed class VolumeClaims
                 modes.Error("ReadWriteOncePod allows one pod, but several mount the claim");
     }
 
-    public static MountDto Bind(Field hostPath, bool creates)
+    public static MountDto BindMount(Field hostPath, bool creates)
     {
         if (hostPath["path"].Text is not ['/', ..])
             hostPath["path"].Error("expected an absolute path");
@@ -147,7 +147,7 @@ internal sealed class VolumeClaims
         if (usable is not null)
             template.Error($"would use PersistentVolume {usable.Name}, but each replica gets a new local volume: "
                 + "remove the PersistentVolume, or mount it through a claim in the pod's volumes");
-        workload.IsBound = true;
+        workload.HasNamedVolumes = true;
         var name = prefix + "{{.Task.Ordinal}}";
         _backups.Add(metadata["annotations"], name, workload.Source);
         return NamedVolume(name);
@@ -162,7 +162,7 @@ internal sealed class VolumeClaims
         _ = claim.Spec["accessModes"]; // reading a field marks it as translated
         if (_bound[claim] is not { } volume)
         {
-            workload.IsBound = true;
+            workload.HasNamedVolumes = true;
             workload.SharedClaims.Add(claim.Name);
             return NamedVolume(claim.Name);
         }
@@ -173,8 +173,8 @@ internal sealed class VolumeClaims
         if (spec["nfs"].Exists)
             return Nfs(spec["nfs"], spec["mountOptions"].Texts);
         if (spec["hostPath"].Exists || spec["local"].Exists)
-            return spec["local"].Exists ? Bind(spec["local"], creates: false)
-                : Bind(spec["hostPath"], creates: true);
+            return spec["local"].Exists ? BindMount(spec["local"], creates: false)
+                : BindMount(spec["hostPath"], creates: true);
         spec.Error("set hostPath, local or nfs");
         return null;
     }
@@ -192,7 +192,7 @@ internal sealed class VolumeClaims
             _set.ReportMissing(Kind, name, ", unless the namespace has an applied PersistentVolume");
             return null;
         }
-        workload.IsBound = true;
+        workload.HasNamedVolumes = true;
         workload.SharedClaims.Add(claim.Name);
         var mount = NamedVolume(claim.Name) with { Source = claim.Name };
         // The volume outlives the stack, and does not belong to it.

@@ -64,7 +64,7 @@ internal sealed class Workload
     public HashSet<string> SharedClaims { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Named volumes are local, so they pin the workload's pods to their nodes.</summary>
-    public bool IsBound { get; set; }
+    public bool HasNamedVolumes { get; set; }
 
     /// <summary>A new task must not run beside the one that it replaces.</summary>
     public bool NeedsStopFirst { get; set; }

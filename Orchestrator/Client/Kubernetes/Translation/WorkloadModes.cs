@@ -63,7 +63,7 @@ internal static class WorkloadModes
         options.Set(IdentityOptions.Subdomain, spec["serviceName"].Text, spec["serviceName"]);
         if (spec["podManagementPolicy"].Text != "Parallel")
             options.Set(IdentityOptions.Ordered, "true", spec);
-        if (workload.IsBound)
+        if (workload.HasNamedVolumes)
             return;
         // No ordinal may run twice, so only an exclusive pod is replaced: its node stops (fences) it on disconnect.
         // The option is always set, which distinguishes requested fencing from the implied one of clients before 0.4.

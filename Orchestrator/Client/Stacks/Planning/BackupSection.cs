@@ -47,7 +47,7 @@ internal sealed class BackupSection(
             KeepWeekly = Count("keep-weekly"),
             KeepMonthly = Count("keep-monthly"),
         };
-        section.Close();
+        section.ReportUnknownKeys();
         if (policy.Repository is { Location: "" } or { PasswordSecret: "" })
             section.Error("repository and password-secret are required");
         return policy;

@@ -18,7 +18,7 @@ internal sealed class BuildSecrets(Stack stack)
             var id = options?.Text("target") ?? key;
             foreach (var ignored in (string[])["uid", "gid", "mode"])
                 options?.Ignore(ignored, "set it in the RUN --mount of the Dockerfile");
-            options?.Close();
+            options?.ReportUnknownKeys();
             if (stack.Secrets.UseInBuild(key) is not (var path, var data))
             {
                 build.Error(StackContents.Secrets, $"\"{Excerpt.Of(key)}\" is not a top-level secret with a file or "

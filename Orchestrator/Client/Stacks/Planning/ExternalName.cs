@@ -16,7 +16,7 @@ internal static class ExternalName
         {
             var part = section.Child(External)!;
             name = part.Text(Name) ?? name;
-            part.Close();
+            part.ReportUnknownKeys();
         }
         else if (section.Flag(External) != true)
         {

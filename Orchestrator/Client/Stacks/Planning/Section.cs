@@ -170,7 +170,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             Warning(key, $"has no effect: {advice}");
     }
 
-    public void Close()
+    public void ReportUnknownKeys()
     {
         foreach (var entry in map.Entries)
             if (!_readKeys.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))

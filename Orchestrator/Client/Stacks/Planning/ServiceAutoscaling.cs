@@ -23,7 +23,7 @@ internal static class ServiceAutoscaling
         List<KeyValuePair<string, string>> result = [new(policy.Label, text)];
         if (section.Text("promql") is { } promql)
             result.Add(new(query.Label, promql.Trim()));
-        section.Close();
+        section.ReportUnknownKeys();
         var (parsed, expected) = AutoscaleSyntax.Parse(text);
         if (result.Find(label => labels?.ContainsKey(label.Key) == true).Key is { } duplicate)
             section.Error($"deploy.labels also has {duplicate}: remove one of the two");

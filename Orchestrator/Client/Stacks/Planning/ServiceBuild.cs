@@ -52,7 +52,7 @@ internal static class ServiceBuild
         {
             Variables = secrets.Variables, Bases = [.. bases],
         };
-        build.Close();
+        build.ReportUnknownKeys();
         if (!stack.BuiltImages.TryAdd(image, planned)
             && !stack.BuiltImages[image].Arguments.SequenceEqual(planned.Arguments))
             service.Error(Key, $"another service builds {image} differently: give each image its own name");

@@ -80,7 +80,7 @@ internal sealed class ServiceConnections
                     + "them");
             foreach (var orderKey in new[] { "priority", "gw_priority", "interface_name" })
                 options.Ignore(orderKey, "nodes attach the networks of a task in order of name");
-            options.Close();
+            options.ReportUnknownKeys();
             if (stack.Networks.Use(network, options.Location, service.PathOf(Networks)) is { } name)
                 attachments.Add(Attach(name, key, aliases, stack.Services.Aliases.Of(key, network), driverOptions));
         }

@@ -117,7 +117,7 @@ internal static class ServiceContainer
             StartInterval = health.Duration("start_interval") ?? 0,
             Retries = (int)Math.Min(int.MaxValue, health.Integer("retries") ?? 0),
         };
-        health.Close();
+        health.ReportUnknownKeys();
         return planned;
     }
 
@@ -169,7 +169,7 @@ internal static class ServiceContainer
             var both = entry.Value is YamlText ? limits.Integer(entry.Key, min: -1) : null;
             var part = entry.Value is YamlText ? null : limits.Child(entry.Key);
             var (soft, hard) = (both ?? part?.Integer("soft", min: -1), both ?? part?.Integer("hard", min: -1));
-            part?.Close();
+            part?.ReportUnknownKeys();
             if (part is not null && (soft is null || hard is null))
                 limits.Error(entry.Key, "both limits are required, as in { soft: 20000, hard: 40000 }");
             planned.Add(new UlimitDto { Name = entry.Key, Soft = soft ?? 0, Hard = hard ?? 0 });

@@ -50,7 +50,7 @@ internal sealed class ServiceDeployment(Section service)
             MaxFailureRatio = update.Ratio("max_failure_ratio") ?? 0,
             Order = update.Choice("order", "stop-first", "start-first") ?? "",
         };
-        update.Close();
+        update.ReportUnknownKeys();
         return planned;
     }
 
@@ -68,7 +68,7 @@ internal sealed class ServiceDeployment(Section service)
             MaxAttempts = policy.Count("max_attempts"),
             Window = policy.Duration("window"),
         };
-        policy.Close();
+        policy.ReportUnknownKeys();
         return planned;
     }
 
@@ -96,7 +96,7 @@ internal sealed class ServiceDeployment(Section service)
             MaxReplicas = block?.Count("max_replicas_per_node") ?? 0,
             Platforms = service.Text("platform") is { Length: > 0 } platform ? [Platform(platform)] : null,
         };
-        block?.Close();
+        block?.ReportUnknownKeys();
         return placement == new PlacementDto() ? null : placement;
     }
 
@@ -123,7 +123,7 @@ internal sealed class ServiceDeployment(Section service)
         reserved?.Ignore("devices", "declare a generic resource on the nodes, and use generic_resources: "
             + "[{ discrete_resource_spec: { kind: gpu, value: 1 } }]");
         foreach (var section in new[] { max, reserved, resources })
-            section?.Close();
+            section?.ReportUnknownKeys();
         var (hasLimits, hasReservations) = (limits != new ResourceLimitsDto(), reservations != new NodeResourcesDto());
         return !hasLimits && !hasReservations ? null : new ResourcesDto
         {
@@ -133,7 +133,7 @@ internal sealed class ServiceDeployment(Section service)
     }
 
     /// <summary>Call last, because every key that was not read counts as unknown.</summary>
-    public void Close() => _deploy.Close();
+    public void ReportUnknownKeys() => _deploy.ReportUnknownKeys();
 
     private static List<PlacementPreferenceDto>? Preferences(Section placement)
     {
@@ -143,7 +143,7 @@ internal sealed class ServiceDeployment(Section service)
             {
                 var spread = new SpreadDto { SpreadDescriptor = preference.Text("spread") };
                 preferences.Add(new PlacementPreferenceDto { Spread = spread });
-                preference.Close();
+                preference.ReportUnknownKeys();
             }
         return preferences.Count > 0 ? preferences : null;
     }
@@ -163,9 +163,9 @@ internal sealed class ServiceDeployment(Section service)
                 };
                 if (spec.Value > 0)
                     resources.Add(new GenericResourceDto { DiscreteResourceSpec = spec });
-                resource.Close();
+                resource.ReportUnknownKeys();
             }
-            outer?.Close();
+            outer?.ReportUnknownKeys();
         }
         return resources.Count > 0 ? resources : null;
     }

@@ -86,7 +86,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         var readOnly = part.Flag("read_only");
         var consistency = part.Text("consistency");
         var (bind, volume, tmpfs) = (part.Child("bind"), part.Child("volume"), part.Child(Tmpfs));
-        part.Close();
+        part.ReportUnknownKeys();
         if (type is null && !part.Has("type"))
             Error(item.Location, "type is missing: specify volume, bind or tmpfs");
         if (target is null)
@@ -151,7 +151,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             ReadOnlyForceRecursive = recursive == "readonly",
         };
         bind.Ignore("selinux", SeLinuxAdvice);
-        bind.Close();
+        bind.ReportUnknownKeys();
         return options;
     }
 
@@ -163,7 +163,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             NoCopy = volume.Flag("nocopy") ?? false,
             Subpath = volume.Text("subpath"),
         };
-        volume.Close();
+        volume.ReportUnknownKeys();
         return labels is null ? options : options with
         {
             Labels = (options.Labels ?? labels).ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(labels),
@@ -177,7 +177,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             SizeBytes = tmpfs.Bytes("size") ?? 0,
             Mode = FileModes.Of(tmpfs) ?? 0,
         };
-        tmpfs.Close();
+        tmpfs.ReportUnknownKeys();
         return options;
     }
 

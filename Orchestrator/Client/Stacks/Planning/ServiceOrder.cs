@@ -62,7 +62,7 @@ internal static class ServiceOrder
             var condition = ConditionOf(options);
             var isRequired = options.Flag("required") ?? true;
             options.Ignore("restart", "a service keeps running when its dependency restarts");
-            options.Close();
+            options.ReportUnknownKeys();
             // A task's own init containers and sidecars always start first.
             if (stack.Services.OwnerOf(other) is { } owner
                 && stack.Services.Enabled.GetValueOrDefault(owner) == service)

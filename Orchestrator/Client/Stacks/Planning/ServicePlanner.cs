@@ -41,8 +41,8 @@ internal static class ServicePlanner
         var build = ServiceBuild.Of(service, container.Image, stack);
         spec.TaskTemplate.Pod = ServicePod.Of(key, build?.Image, stack);
         IgnoredKeys.Warn(service);
-        deployment.Close();
-        service.Close();
+        deployment.ReportUnknownKeys();
+        service.ReportUnknownKeys();
         return new PlannedService(key, spec, service.Location) { Build = build };
     }
 
@@ -77,7 +77,7 @@ internal static class ServicePlanner
     private static DriverDto LogDriver(Section logging)
     {
         var driver = new DriverDto { Name = logging.Text("driver"), Options = logging.Map("options") };
-        logging.Close();
+        logging.ReportUnknownKeys();
         return driver;
     }
 }

@@ -84,8 +84,8 @@ internal static class ServicePod
         service.Ignore(StackAliases.ContainerName, $"the container is reached by the names of {member.Owner}");
         service.Ignore(StackAliases.Links, $"set it in service {member.Owner}");
         IgnoredKeys.Warn(service);
-        deployment.Close();
-        service.Close();
+        deployment.ReportUnknownKeys();
+        service.ReportUnknownKeys();
         return planned;
     }
 
@@ -138,7 +138,7 @@ internal sealed record PodMember(string Key, Section Service, string Owner, stri
             || !member.Name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
             pod.Error("name", $"\"{Excerpt.Of(member.Name)}\" is not a valid container name: use at most "
                 + $"{MaxNameLength} lower-case letters, digits and inner hyphens, and not \"{PodNames.Main}\"");
-        pod.Close();
+        pod.ReportUnknownKeys();
         return member;
     }
 }

@@ -83,7 +83,7 @@ internal static class ServicePorts
             PublishMode = mode,
         };
         port.Ignore("app_protocol", "swarmnet does not inspect the application protocol");
-        port.Close();
+        port.ReportUnknownKeys();
         if (target.Count > 1)
             throw new FormatException("target must be a single port: for a range, use \"8080-8082:80-82\"");
         if (mode == "host")

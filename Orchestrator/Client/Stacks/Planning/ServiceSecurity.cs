@@ -68,7 +68,7 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
         if (device is null)
             return null;
         string?[] parts = [device.Text("source") ?? "", device.Text("target"), device.Text("permissions")];
-        device.Close();
+        device.ReportUnknownKeys();
         return string.Join(':', parts.OfType<string>());
     }
 }

@@ -46,7 +46,7 @@ internal static class ServiceVariables
             return null;
         var path = file.Text("path");
         var (isRequired, isRaw) = (file.Flag("required") ?? true, file.Choice("format", "raw") is not null);
-        file.Close();
+        file.ReportUnknownKeys();
         if (path is not null)
             return new Source(path, file.LocationOf("path"), isRequired, isRaw);
         file.Error("path is missing");

@@ -86,7 +86,7 @@ internal sealed class StackContents
                 options.Error("env", "cannot be combined with target, uid, gid or mode, which apply to a file");
             target = PodNames.VariableTarget + variable;
         }
-        options?.Close();
+        options?.ReportUnknownKeys();
         if (!_known.TryGetValue(key, out var content))
         {
             service.Error(_kind, $"\"{Excerpt.Of(key)}\" is not defined in the top-level \"{_kind}\" section. "
@@ -118,7 +118,7 @@ internal sealed class StackContents
         if (driver is not null && request.Templating is not null)
             content.Error("template_driver", "cannot be combined with driver: include the secret in a templated "
                 + "config or secret instead");
-        content.Close();
+        content.ReportUnknownKeys();
         StackNaming.CheckFileName(request.Name, content);
         return new PlannedFile(request.Name, request, content.Location);
     }

@@ -72,7 +72,7 @@ internal sealed class StackNetworks
             Ipam = network.Child("ipam") is { } ipam ? ParseIpam(ipam, network.Flag("enable_ipv6")) : null,
             Labels = naming.Label(network.Map("labels")),
         };
-        network.Close();
+        network.ReportUnknownKeys();
         return new PlannedNetwork(name, request, network.Location);
     }
 
@@ -90,7 +90,7 @@ internal sealed class StackNetworks
                 Gateway = pool.Text("gateway"),
                 AuxiliaryAddresses = pool.Map("aux_addresses"),
             });
-            pool.Close();
+            pool.ReportUnknownKeys();
         }
         // As in Docker, an IPv6 subnet does not enable IPv6.
         var unused = hasIpv6 == true ? 0 : pools.RemoveAll(pool => pool.Subnet?.Contains(':') == true);
@@ -102,7 +102,7 @@ internal sealed class StackNetworks
             Options = ipam.Map("options"),
             Config = pools.Count > 0 ? pools : null,
         };
-        ipam.Close();
+        ipam.ReportUnknownKeys();
         return addresses;
     }
 }

@@ -41,7 +41,7 @@ internal static class StackServiceNames
             BySource = name.Choice("balance", "roundrobin", "source") == "source",
             ExternalName = name.Text("external_name"),
         };
-        name.Close();
+        name.ReportUnknownKeys();
         if (ServiceNameRules.ProblemOf(spec) is { } problem)
             name.Error(problem);
         else if (spec is { Services: [], ExternalName: null or "" })

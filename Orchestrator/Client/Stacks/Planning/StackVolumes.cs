@@ -75,7 +75,7 @@ internal sealed class StackVolumes
             DriverConfig = driver is null && options is null
                 ? null : new DriverDto { Name = driver, Options = options },
         });
-        volume.Close();
+        volume.ReportUnknownKeys();
         return planned;
     }
 
@@ -88,8 +88,8 @@ internal sealed class StackVolumes
             options[PodNames.ScratchMedium] = medium;
         if (given?.Bytes(PodNames.ScratchSize) is { } size)
             options[PodNames.ScratchSize] = size.ToString(CultureInfo.InvariantCulture);
-        given?.Close();
-        volume.Close();
+        given?.ReportUnknownKeys();
+        volume.ReportUnknownKeys();
         return new StackVolume(key, new VolumeOptionsDto
         {
             DriverConfig = new() { Name = PodNames.ScratchDriver, Options = options.Count > 0 ? options : null },

@@ -138,7 +138,7 @@ public static class RefusalDetails
         "raise --replicas-max-per-node, or use another node");
 
     internal static RefusalDetail Slots(Candidate candidate) => new(
-        $"the node's task limit is {candidate.Slots}, the node has {candidate.Usage.Tasks}",
+        $"the node's task limit is {candidate.MaxTasks}, the node has {candidate.Usage.Tasks}",
         $"swarmnet node update --label-add {LabelNames.Slots}={candidate.Usage.Tasks + 1} "
             + NameOf(candidate.Node));
 

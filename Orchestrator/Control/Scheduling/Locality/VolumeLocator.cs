@@ -83,7 +83,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             else
                 required.Add(location);
         }
-        if (policy != FailoverPolicy.Always && PathHomes.Of(state, spec) is { } home && Binds(home))
+        if (policy != FailoverPolicy.Always && PathHomes.Of(state, spec) is { } home && IsRequired(home))
         {
             var path = new PathLocation(state, spec, home);
             required.Add(new(path.Source, [(home.NodeId, path.Hostname)]) { Path = path });
@@ -94,7 +94,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
 
         // If no node met the constraints at deployment, the home is unconfirmed until the first task runs.
-        bool Binds(PathHome home) => policy == FailoverPolicy.Never
+        bool IsRequired(PathHome home) => policy == FailoverPolicy.Never
             ? home.IsConfirmed || state.Node(home.NodeId) is not { } node || PlacementFit.Allows(node, spec)
             : !isRebalanced && !IsLostFor(home.NodeId, task, spec);
     }

@@ -21,7 +21,7 @@ public static class MoveObstacle
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks follow the tasks whose network or volumes they share", IsTemporary: false);
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
-            .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
+            .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinnedByData(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
                 IsTemporary: false);
         if (!withLocalData && KeepsLocalData(state, service) is { } subject)

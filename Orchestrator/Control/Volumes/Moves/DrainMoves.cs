@@ -91,13 +91,13 @@ public static class DrainMoves
     /// <summary>Nodes with enough disk space and the fewest volumes come first.</summary>
     private static IEnumerable<Node> TargetsOf(StateSnapshot state, MoveGroup group)
     {
-        var members = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)
+        var peerNodes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)
             .SelectMany(service => MemberServices.OthersOf(state, service))
             .SelectMany(member => state.TasksOf(member.Id).Values).Where(task => task.Desired <= TaskState.Complete)
             .Select(task => task.NodeId ?? task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Where(node => node.IsSchedulable && MemoryPressure.Of(node) is null)
             .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))
-            .ThenBy(node => members.Contains(node.Id))
+            .ThenBy(node => peerNodes.Contains(node.Id))
             .ThenBy(node => state.VolumesOn(node.Id).Count(copy => !copy.Slots.IsEmpty || copy.IsIncomplete))
             .ThenBy(node => state.UsageOf(node.Id).Tasks);
     }

@@ -139,7 +139,7 @@ public sealed record ServiceTask : IStoreObject
     public TaskState Goal => Run == 0 ? TaskState.Running : TaskState.Complete;
 
     /// <summary>The node may start the task without further permission, unless it is desired to stop.</summary>
-    public bool IsReleased => Desired > TaskState.Ready || StartsAfter is not null;
+    public bool MayStart => Desired > TaskState.Ready || StartsAfter is not null;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 

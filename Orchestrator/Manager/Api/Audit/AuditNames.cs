@@ -66,7 +66,7 @@ internal static class AuditNames
         if (change.Value is Service service) // the most frequent change has no grants or limits
             return NameIn(state, service)!;
         var old = StoredKinds.Of(change.Table).Find(state, change.Key);
-        var (before, after) = (PolicyOf(old), PolicyOf(change.Value ?? old));
+        var (before, after) = (GrantsAndLimitsOf(old), GrantsAndLimitsOf(change.Value ?? old));
         string?[] parts =
         [
             NameIn(state, change.Value ?? old),
@@ -86,7 +86,7 @@ internal static class AuditNames
         _ => NameOf(value),
     };
 
-    private static IEnumerable<string> PolicyOf(IStoreObject? value) => value switch
+    private static IEnumerable<string> GrantsAndLimitsOf(IStoreObject? value) => value switch
     {
         IRoleHolder holder => holder.RoleBindings.Select(binding => binding.ToString()),
         CustomRole role => role.Permissions.Select(permission => permission.Replace(' ', ':')),

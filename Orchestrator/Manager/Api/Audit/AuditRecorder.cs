@@ -48,7 +48,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         http.Response.OnStarting(static state =>
         {
             var started = (HttpContext)state;
-            if (started.Response.ContentLength is not null || IsSession(started, started.Response.StatusCode))
+            if (started.Response.ContentLength is not null || IsUpgrade(started, started.Response.StatusCode))
                 started.Features.Get<AuditTarget>()?.Complete();
             return Task.CompletedTask;
         }, http);
@@ -112,7 +112,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         permission is not null && caller.HasRoleIn(caller.Namespace)
         && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission));
 
-    private static bool IsSession(HttpContext http, int status) =>
+    private static bool IsUpgrade(HttpContext http, int status) =>
         status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method));
 
     private string ResultOf(HttpContext http, AuditTarget target, int status, bool isAnonymous)
@@ -120,7 +120,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         var isFailedLogin = isAnonymous && status >= 400 && (status == 429 || hasSecretPaths);
         if (status is 401 or 403 || target.IsDenied || isFailedLogin)
             return AuditEntry.Denied;
-        if (IsSession(http, status))
+        if (IsUpgrade(http, status))
             return AuditEntry.Started;
         if (status >= 400 || target.HasFailed)
             return AuditEntry.Failed;

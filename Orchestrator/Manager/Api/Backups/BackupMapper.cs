@@ -74,7 +74,7 @@ internal static class BackupMapper
         Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,
         Snapshot = Wire.OrNull(run.Snapshot),
         Together = run.Group.Length == 0 ? null
-            : [.. RunGroups.MembersOf(state, run).Select(sibling => sibling.Volume).Except([run.Volume])],
+            : [.. RunGroups.RunsOf(state, run).Select(sibling => sibling.Volume).Except([run.Volume])],
         BytesDone = run.BytesDone,
         BytesTotal = run.BytesTotal,
         Downtime = run.Downtime.Ticks * TimeSpan.NanosecondsPerTick,

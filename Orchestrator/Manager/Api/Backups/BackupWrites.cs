@@ -148,10 +148,10 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var access = CommandAuthorization.Authorize(manager, state, name);
         if (dto.Command is not null && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty))
             return access; // the caller has written every command
-        var kept = Stored!.Settings.CommandAccess;
+        var storedAccess = Stored!.Settings.CommandAccess;
         if (dto is { Command: null, RestoreCommand: null or [] } || access.Contains(BackupSettings.AnyAccess))
-            return kept; // the caller has written none, or has no limits
-        return kept.Contains(BackupSettings.AnyAccess) ? access : [.. kept.Intersect(access)];
+            return storedAccess; // the caller has written none, or has no limits
+        return storedAccess.Contains(BackupSettings.AnyAccess) ? access : [.. storedAccess.Intersect(access)];
     }
 
     private string AdmitStack(string stack)

@@ -36,9 +36,9 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
             throw StorageException.Conflict(
                 $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Sanitize(error)}");
         var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
-        var members = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
-        return Array.ConvertAll(members, member => new RestorePreview(
-            member, history.SnapshotsOf(member.Source).First(snapshot => snapshot.Id == member.Snapshot).Time));
+        var restores = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
+        return Array.ConvertAll(restores, restore => new RestorePreview(
+            restore, history.SnapshotsOf(restore.Source).First(snapshot => snapshot.Id == restore.Snapshot).Time));
     }
 
     private async Task<ResticResult> ListAsync(NodeId node, StepCall call, CancellationToken ct)

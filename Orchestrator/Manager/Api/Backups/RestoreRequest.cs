@@ -29,7 +29,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
         // If no service uses the target volume, a temporary (scratch) service loads a dump. It copies this task.
-        var (now, model) = (manager.Time.GetUtcNow(), planner.ScratchModel(source));
+        var (now, sourceTask) = (manager.Time.GetUtcNow(), planner.ScratchModel(source));
         var run = new BackupRun
         {
             Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), PhaseStartedAt = now, Namespace = _ns,
@@ -41,7 +41,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                     : writes.Admit(BackupRequests.Repository(dto.Repository)),
                 Command = command,
                 CommandAccess = command.IsEmpty ? []
-                    : CommandAuthorization.Authorize(manager, state, model is null ? name : source),
+                    : CommandAuthorization.Authorize(manager, state, sourceTask is null ? name : source),
                 MaxDowntime = BackupSettings.DefaultDowntime,
             },
         };
@@ -49,15 +49,15 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         // Without a command in the request, the policy's restore command may apply. With neither, files are restored.
         if (command.IsEmpty)
         {
-            run = planner.WithPolicyCommand(planner.WithSiblingLimits(run, IsForbidden), model);
+            run = planner.WithPolicyCommand(planner.WithSiblingLimits(run, IsForbidden), sourceTask);
             if (!run.Settings.Command.IsEmpty)
                 CommandAuthorization.Authorize(manager, state, name);
         }
-        if (model is null || run.Settings.Command.IsEmpty)
+        if (sourceTask is null || run.Settings.Command.IsEmpty)
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
         RequireAccess(source);
-        return planner.InScratchService(run, model);
+        return planner.InScratchService(run, sourceTask);
     }
 
     /// <summary>The volume's tasks may execute what the snapshot holds.</summary>

@@ -40,13 +40,13 @@ internal static class Proposals
         int attempts = Attempts)
     {
         var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
-        IReadOnlyList<BrokenReference> cutoffs = [];
+        IReadOnlyList<BrokenReference> brokenReferences = [];
         // Each round either commits, or yields the specs that admission plugins must review first.
         for (var round = 0; round < Attempts; round++)
         {
             var pending = await RetryUnderLockAsync(manager, DecideAndCompare, reviews, attempts, ct);
             if (pending.IsEmpty)
-                return [.. reviews.Warnings, .. CutoffWarnings.Of(manager.Caller, cutoffs)];
+                return [.. reviews.Warnings, .. CutoffWarnings.Of(manager.Caller, brokenReferences)];
             // Outside the namespace's lock, so that a slow plugin delays no other write.
             await reviews.RunAsync(pending, ct);
         }
@@ -55,7 +55,7 @@ internal static class Proposals
         IEnumerable<Change> DecideAndCompare(StateSnapshot state)
         {
             ImmutableArray<Change> changes = [.. decide(state)];
-            cutoffs = BrokenReferences.Of(state, changes);
+            brokenReferences = BrokenReferences.Of(state, changes);
             return changes;
         }
     }

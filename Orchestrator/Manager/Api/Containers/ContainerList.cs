@@ -72,7 +72,7 @@ internal static class ContainerList
         // A pod is shown by its main container. An inert container is an internal one that is never started.
         JsonNode[] containers =
         [
-            .. list.Items().Where(container => (http.Flag("all") || !IsPodMember(container))
+            .. list.Items().Where(container => (http.Flag("all") || !IsNonMainContainer(container))
                 && container.Field("Labels").Text(LabelNames.Inert).Length == 0),
         ];
         (list as JsonArray)?.Clear();
@@ -84,7 +84,7 @@ internal static class ContainerList
         return containers;
     }
 
-    private static bool IsPodMember(JsonNode container) => container.Field("Labels").Text(LabelNames.Member)
+    private static bool IsNonMainContainer(JsonNode container) => container.Field("Labels").Text(LabelNames.Member)
         .StartsWith($"{container.Field("Labels").Text(LabelNames.TaskId)}/", StringComparison.Ordinal);
 
     /// <summary>The containers of an unreachable node, as far as the cluster state knows them.</summary>

@@ -52,7 +52,7 @@ internal static class DomainDiagnosis
         foreach (var host in routes.DistinctBy(route => route.Route.Host))
         {
             findings.AddRange(shared.Select(finding => (host.Route.Host, finding)));
-            if (host.Certificate is { IsServed: true })
+            if (host.CertificateProblem is { IsServed: true })
                 findings.Add((host.Route.Host, OfCertificate(host)!));
         }
         return findings.Where(pair => pair.Finding.Severity != Severity.Ok)
@@ -75,7 +75,7 @@ internal static class DomainDiagnosis
     {
         // Hosts without a certificate first: DNS is the most common cause.
         var addresses = await HostLookup.ResolveAsync(
-            manager, routes.OrderBy(route => route.Certificate is null).Select(route => route.Route.Host), ct);
+            manager, routes.OrderBy(route => route.CertificateProblem is null).Select(route => route.Route.Host), ct);
         var nodes = state.Nodes.Values.SelectMany(AddressesOf, (node, address) => (Node: node, Address: address))
             .ToLookup(pair => pair.Address, pair => pair.Node);
         var gateway = GatewayPorts.PlacementOf(state);
@@ -85,7 +85,7 @@ internal static class DomainDiagnosis
             var name = host.Route.Host;
             if (addresses.TryGetValue(name, out var found))
                 findings.AddRange(OfDns(host, found, nodes, gateway).Select(finding => (name, finding)));
-            if (host is { UsesHttp01: true, Certificate: not null }
+            if (host is { UsesHttp01: true, CertificateProblem: not null }
                 && GatewayHealth.ChallengeProblem(state) is { } problem)
                 findings.Add((name, new(
                     Severity.Warn, Check, $"{name}: {problem.Cause}", "the CA's validation may fail", problem.Remedy)));
@@ -110,8 +110,8 @@ internal static class DomainDiagnosis
 
     private static IEnumerable<Finding> OfBackends(ServiceRoute[] routes) =>
         from route in routes
-        where route.Backend is not null
-        group route by (route.Service.UniqueName, Problem: route.Backend!) into same
+        where route.BackendProblem is not null
+        group route by (route.Service.UniqueName, Problem: route.BackendProblem!) into same
         select RouteProblems.OfBackend(
             [.. same.Select(item => GatewayOptions.NameOf(item.Route))], same.First().Service, same.Key.Problem);
 
@@ -123,7 +123,7 @@ internal static class DomainDiagnosis
             "users cannot sign in", "store a valid htpasswd file in the secret");
 
     private static Finding? OfCertificate(ServiceRoute host) =>
-        host.Certificate is { } problem ? RouteProblems.OfCertificate(host.Route, problem) : null;
+        host.CertificateProblem is { } problem ? RouteProblems.OfCertificate(host.Route, problem) : null;
 
     /// <summary>Never an error: NAT, load balancers, CDNs and split DNS all hide the nodes' addresses.</summary>
     private static IEnumerable<Finding> OfDns(
@@ -135,7 +135,7 @@ internal static class DomainDiagnosis
                 "clients and the CA cannot find the gateway, unless they use another DNS",
                 "create an A record with the address of a node");
         // A valid certificate from HTTP-01 shows that the CA reached the gateway under this name.
-        var isProven = host is { UsesHttp01: true, Certificate: null };
+        var isProven = host is { UsesHttp01: true, CertificateProblem: null };
         foreach (var family in found.Where(address => !nodes.Contains(address)).GroupBy(item => item.AddressFamily))
         {
             var isIpv6 = family.Key == AddressFamily.InterNetworkV6;
@@ -165,6 +165,6 @@ internal static class DomainDiagnosis
             .Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
 
     private sealed record ServiceRoute(
-        Service Service, HttpRoute Route, RouteProblem? Backend, RouteProblem? Certificate,
+        Service Service, HttpRoute Route, RouteProblem? BackendProblem, RouteProblem? CertificateProblem,
         bool UsesHttp01);
 }

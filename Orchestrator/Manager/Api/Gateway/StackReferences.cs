@@ -32,23 +32,23 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
     }
 
     /// <summary>Docker's client creates services in random order, so the stack's service may not exist yet.</summary>
-    private string ChooseService(string stack, string name, List<string> known)
+    private string ChooseService(string stack, string name, List<string> storedNames)
     {
         if (SendsFullNames || name.StartsWith($"{stack}_", StringComparison.Ordinal))
             return name;
         var (state, prefixed) = (manager.State, $"{stack}_{name}");
         if (state.ServiceNamed(prefixed) is not null)
-            return Choose(stack, "service", name, state.ServiceNamed, known);
-        if (known.Contains(name))
+            return Choose(stack, "service", name, state.ServiceNamed, storedNames);
+        if (storedNames.Contains(name))
             return name;
-        if (known.Contains(prefixed) || state.ServiceNamed(name) is null)
+        if (storedNames.Contains(prefixed) || state.ServiceNamed(name) is null)
             return prefixed;
         Warn(stack, "service", name, chosen: name);
         return name;
     }
 
     private string Choose(
-        string stack, string kind, string name, Func<string, IStoreObject?> find, IEnumerable<string> known)
+        string stack, string kind, string name, Func<string, IStoreObject?> find, IEnumerable<string> storedNames)
     {
         var prefixed = $"{stack}_{name}";
         // The prefixes of the stacks "a" and "a_b" overlap.
@@ -58,7 +58,7 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
             return prefixed;
         if (SendsFullNames)
             return name;
-        var chosen = known.Contains(name, StringComparer.OrdinalIgnoreCase) ? name : prefixed;
+        var chosen = storedNames.Contains(name, StringComparer.OrdinalIgnoreCase) ? name : prefixed;
         Warn(stack, kind, name, chosen);
         return chosen;
     }

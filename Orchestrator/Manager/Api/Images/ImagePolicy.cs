@@ -38,9 +38,9 @@ internal static class ImagePolicy
     {
         if (next.Template.Container.Image != old?.Container.Image)
             Admit(state, next, next.Template.Container.Image);
-        foreach (var member in next.Template.PodContainers())
-            if (member.Container.Image != old?.PodContainer(member.Name)?.Container.Image)
-                Admit(state, next, member.Container.Image);
+        foreach (var podContainer in next.Template.PodContainers())
+            if (podContainer.Container.Image != old?.PodContainer(podContainer.Name)?.Container.Image)
+                Admit(state, next, podContainer.Container.Image);
     }
 
     private static void Admit(StateSnapshot state, ServiceSpec spec, string image)

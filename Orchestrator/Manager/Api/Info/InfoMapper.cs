@@ -3,7 +3,6 @@ using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Clustering;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Nodes;
-using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Info;
 

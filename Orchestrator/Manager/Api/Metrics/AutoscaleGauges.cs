@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
-using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
 

@@ -84,19 +84,19 @@ internal static class NetworkWrites
     {
         var users = NetworkUsers.Of(state, network);
         return users is { Services.IsEmpty: true, Containers.IsEmpty: true, Names.IsEmpty: true }
-            && users.Tasks.All(task => IsLeaving(state, task))
-            && (!users.Removed.IsEmpty || users.Tasks.Any(task => !IsLost(state, task)));
+            && users.Tasks.All(task => IsTerminating(state, task))
+            && (!users.Removed.IsEmpty || users.Tasks.Any(task => !IsNodeLost(state, task)));
     }
 
-    private static bool IsLeaving(StateSnapshot state, ServiceTask task) =>
+    private static bool IsTerminating(StateSnapshot state, ServiceTask task) =>
         task.Desired > TaskState.Complete || state.Service(task.ServiceId) is null;
 
-    private static bool IsLost(StateSnapshot state, ServiceTask task) =>
+    private static bool IsNodeLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is not { } node || state.Node(node) is not { IsDown: false };
 
     /// <summary>A task that is terminating on a lost node may never report its exit, so it blocks no removal.</summary>
     public static bool IsAbandoned(StateSnapshot state, ServiceTask task) =>
-        IsLeaving(state.Unscoped, task) && IsLost(state, task);
+        IsTerminating(state.Unscoped, task) && IsNodeLost(state, task);
 
     public static Change Detach(ServiceTask task, NetworkId network) =>
         Change.Update(task with { Addresses = [.. task.Addresses.Where(address => address.Network != network)] });

@@ -21,21 +21,21 @@ internal static class QuotaAdmission
     {
         if (!changes.Any(change => change.Value is INamespaced))
             return changes;
-        if (!state.All(StoredKinds.Namespaces).TryGetValue(ns, out var row))
+        if (!state.All(StoredKinds.Namespaces).TryGetValue(ns, out var stored))
             return ns == Namespaces.Default
                 ? changes
                 : throw ApiException.Conflict($"namespace {ns} was removed");
-        if (row.Quota.IsUnlimited)
-            return changes.Insert(0, Change.Require(row));
+        if (stored.Quota.IsUnlimited)
+            return changes.Insert(0, Change.Require(stored));
         QuotaUsage added = default;
         foreach (var next in changes.Select(change => change.Value).OfType<Service>())
         {
             var old = state.Service(next.Id);
             var growth = QuotaUsage.Of(state, next) - (old is null ? default : QuotaUsage.Of(state, old));
             var baseline = growth.Tasks > 0 ? null : old?.Spec;
-            if (row.Quota.NanoCpus is not null)
+            if (stored.Quota.NanoCpus is not null)
                 RequireLimit(ns, next.Spec, baseline, QuotaUsage.CpuLimit, "CPU", "--limit-cpu", "cpus");
-            if (row.Quota.MemoryBytes is not null)
+            if (stored.Quota.MemoryBytes is not null)
                 RequireLimit(ns, next.Spec, baseline, QuotaUsage.MemoryLimit, "memory", "--limit-memory", "memory");
             if (Overlaps(next.Spec) && (old is null || !Overlaps(old.Spec) || growth.Tasks > 0))
                 throw ApiException.Forbidden(
@@ -44,9 +44,9 @@ internal static class QuotaAdmission
                     ErrorCodes.QuotaExceeded);
             added += growth;
         }
-        RequireWithin(row, QuotaUsage.Of(state, ns), added);
+        RequireWithin(stored, QuotaUsage.Of(state, ns), added);
         // The write makes concurrent admissions conflict. Last, because an earlier change may require this version.
-        return changes.Add(Change.Update(row));
+        return changes.Add(Change.Update(stored));
     }
 
     /// <param name="baseline">its containers without a limit are exempt; null if the service is new or grows</param>

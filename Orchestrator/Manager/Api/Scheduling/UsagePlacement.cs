@@ -1,5 +1,4 @@
 using Orchestrator.Control.Scheduling;
-using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;

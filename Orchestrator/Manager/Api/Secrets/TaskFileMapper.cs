@@ -10,20 +10,20 @@ namespace Orchestrator.Manager.Api.Secrets;
 /// <summary>Converts secrets and configs, which are both called task files.</summary>
 internal static class TaskFileMapper
 {
-    private const string Templates = "golang";
+    private const string GoTemplating = "golang";
 
     public static TaskFile Read(FileKind kind, FileId id, TaskFileSpecDto dto)
     {
         var driver = dto.Driver is { Name.Length: > 0 } or { Options.Count: > 0 } ? dto.Driver : null;
         if (driver is not null && kind != FileKind.Secret)
             throw ApiException.Bad("Driver: only secrets can come from a plugin");
-        if (dto.Templating?.Name is not (null or "" or Templates))
-            throw ApiException.Bad($"Templating: unknown driver '{dto.Templating.Name}', expected {Templates}");
+        if (dto.Templating?.Name is not (null or "" or GoTemplating))
+            throw ApiException.Bad($"Templating: unknown driver '{dto.Templating.Name}', expected {GoTemplating}");
         return kind.New(id, dto.Name ?? "") with
         {
             Labels = Wire.Strings(dto.Labels),
             Data = dto.Data ?? default,
-            IsTemplate = dto.Templating?.Name == Templates,
+            IsTemplate = dto.Templating?.Name == GoTemplating,
             Driver = driver is null ? null : TaskTemplateMapper.Driver(driver),
         };
     }
@@ -40,7 +40,7 @@ internal static class TaskFileMapper
             Labels = file.Labels,
             Data = (file as Config)?.Data,
             Driver = file.Driver is { } driver ? TaskTemplateMapper.Driver(driver) : null,
-            Templating = file.IsTemplate ? new() { Name = Templates } : null,
+            Templating = file.IsTemplate ? new() { Name = GoTemplating } : null,
         },
     };
 

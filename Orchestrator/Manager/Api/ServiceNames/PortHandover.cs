@@ -26,7 +26,7 @@ internal static class PortHandover
             var moved = kept.RemoveAll(
                 config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
             if (Publishes(next, 0, port)
-                && ChosenPort(state, stored, old with { IngressPorts = kept }, port) is { } assigned)
+                && AssignedPort(state, stored, old with { IngressPorts = kept }, port) is { } assigned)
                 moved = moved.Add(assigned);
             kept = kept.RemoveRange(moved);
             gained = gained.AddRange(
@@ -55,22 +55,22 @@ internal static class PortHandover
             .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
     /// <summary>The port whose number the managers assigned, unless another Service of the workload uses it.</summary>
-    private static PortConfig? ChosenPort(
+    private static PortConfig? AssignedPort(
         StateSnapshot state, ServiceNameRecord name, Service workload, MappedPort port)
     {
         var target = name.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port)
             ?.TargetPort;
-        var chosen = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
+        var assigned = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
             .Where(config => config.Protocol == port.Protocol && config.Target == target).ToList();
-        if (chosen.Find(config => config.Name == name.Spec.Name) is { } named)
+        if (assigned.Find(config => config.Name == name.Spec.Name) is { } named)
             return named;
         var isShared = state.All(StoredKinds.ServiceNames).Values.Any(other =>
             other.Id != name.Id && other.Spec.Services.SequenceEqual(name.Spec.Services) && NeedsPort(other.Spec));
         var portName = SlotTargets.PortNameOf(name.Spec.Services[0]) ?? "";
-        return isShared ? null : chosen.Find(config => config.Name == portName);
+        return isShared ? null : assigned.Find(config => config.Name == portName);
 
         // The Service requests an assigned port for the same target, and has none under its own name.
-        bool NeedsPort(ServiceNameSpec spec) => !chosen.Exists(config => config.Name == spec.Name) && spec.Ports.Any(
+        bool NeedsPort(ServiceNameSpec spec) => !assigned.Exists(config => config.Name == spec.Name) && spec.Ports.Any(
             mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target && Publishes(spec, 0, mapped));
     }
 }

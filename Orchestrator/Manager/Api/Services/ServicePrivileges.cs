@@ -86,10 +86,10 @@ internal static class ServicePrivileges
             RequireControl(manager, state, next);
         }
 
-        var missing = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
-        var restrictions = AuthorRestrictions.After(missing, old?.Spec, next.Spec);
+        var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
+        var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
         // For an idle job, only its finished tasks show that the restriction would prevent it from running.
-        if (old is not null && (restrictions & missing & ~old.Spec.Restrictions) != HostRestrictions.None)
+        if (old is not null && (restrictions & lacked & ~old.Spec.Restrictions) != HostRestrictions.None)
             RequireControl(manager, state, old, withFinishedTasks: true);
         if (state.Access is { } access && !isUnprivileged)
         {
@@ -97,7 +97,7 @@ internal static class ServicePrivileges
             if (gainsAccess)
                 RequireTrustedSharers(caller, state, next);
             // A transaction cannot require that a sharer or its source is absent, so a shared row orders these writes.
-            if (gainsAccess || (missing != HostRestrictions.None && AddsSource(old, next)))
+            if (gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)))
                 guards.Add(Change.Update(access));
         }
 
@@ -149,23 +149,23 @@ internal static class ServicePrivileges
         if (caller.Has(Unchecked))
             return;
         var group = ServiceReach.Closure(
-            service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sharers(state, member)));
-        foreach (var member in group)
+            service, linked => ServiceReach.Sources(state, linked).Concat(ServiceReach.Sharers(state, linked)));
+        foreach (var linked in group)
         {
-            var subject = $"service {member.Spec.Name}"
-                + (member.Id == service.Id ? "" : $", which shares a network or volumes with {service.Spec.Name},");
-            foreach (var spec in ServiceReach.SpecsInUse(state, member))
+            var subject = $"service {linked.Spec.Name}"
+                + (linked.Id == service.Id ? "" : $", which shares a network or volumes with {service.Spec.Name},");
+            foreach (var spec in ServiceReach.SpecsInUse(state, linked))
             {
-                var owner = ReferenceEquals(spec, member.Spec) ? subject : $"an older revision of {subject}";
+                var owner = ReferenceEquals(spec, linked.Spec) ? subject : $"an older revision of {subject}";
                 Require(caller, spec, HostNeeds.Of(spec, state, manager.TlsPort), owner);
                 if (state.AccountOf(spec) is { } account)
                     RoleBindings.RequireCallerHas(
                         caller, state, account.Bindings, $"{owner} has the service account {account.Name}");
             }
 
-            foreach (var task in state.TasksOf(member.Id).Values)
+            foreach (var task in state.TasksOf(linked.Id).Values)
                 if (withFinishedTasks || !task.Status.State.IsTerminal())
-                    Require(caller, member.Spec, ServiceReach.NeedsOnNode(state, task), subject);
+                    Require(caller, linked.Spec, ServiceReach.NeedsOnNode(state, task), subject);
         }
     }
 
@@ -183,9 +183,9 @@ internal static class ServicePrivileges
         return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
 
         IEnumerable<string> AccessOf(Service service) =>
-            from member in ServiceReach.Closure(service, sharer => ServiceReach.Sources(state, sharer))
-            from access in HostNeeds.Of(member.Spec, state, apiPort).Select(need => need.Kind)
-                .Append(state.AccountOf(member.Spec)?.Id ?? "")
+            from linked in ServiceReach.Closure(service, sharer => ServiceReach.Sources(state, sharer))
+            from access in HostNeeds.Of(linked.Spec, state, apiPort).Select(need => need.Kind)
+                .Append(state.AccountOf(linked.Spec)?.Id ?? "")
             where access.Length > 0
             select access;
     }

@@ -308,9 +308,9 @@ internal static class ServiceWrites
             var next = change(state, old);
             var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
             // Lets a running migration finish first. A deployment does that itself, and a forced update may stop it.
-            var protectsRun = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
+            var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
-            return protectsRun ? OneShots.Protect(state, old, [.. changes]) : changes;
+            return awaitsJob ? OneShots.Protect(state, old, [.. changes]) : changes;
         }, ct);
 }
 

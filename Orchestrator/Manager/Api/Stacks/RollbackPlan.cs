@@ -113,7 +113,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         }
         else if (current is null || !RollbackTarget.HaveSameContent(current, content))
         {
-            if (current is Secret && OpensRepository(file.Name))
+            if (current is Secret && IsUsedByBackups(file.Name))
             {
                 _warnings.Add($"secret {file.Name} keeps its present content, which opens a backup repository");
                 return;
@@ -138,7 +138,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 + "data is kept, but not copied");
     }
 
-    private bool OpensRepository(string secret) => state.All(StoredKinds.BackupPolicies).Values.Any(
+    private bool IsUsedByBackups(string secret) => state.All(StoredKinds.BackupPolicies).Values.Any(
         policy => policy.Settings.Repository.Secrets().Contains(secret, StringComparer.OrdinalIgnoreCase));
 
     private void AddBackupPolicies()

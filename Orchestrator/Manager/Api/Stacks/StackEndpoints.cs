@@ -35,7 +35,7 @@ internal sealed class StackEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var (manager, stack) = Target(http);
-        var state = Settled(manager, stack);
+        var state = WithSyncedHistory(manager, stack);
         return Respond.JsonAsync(
             http, StackRevisionMapper.Write(state, HistoryOf(state, stack)),
             StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
@@ -57,7 +57,7 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var (manager, stack) = Target(http);
         return Respond.JsonAsync(
-            http, DeploymentMapper.ImagesOf(Settled(manager, stack), stack),
+            http, DeploymentMapper.ImagesOf(WithSyncedHistory(manager, stack), stack),
             DeploymentJson.Wire.IReadOnlyListDeployedImageDto);
     }
 
@@ -117,7 +117,7 @@ internal sealed class StackEndpoints(ApiContext context)
     private async Task PlanAsync(HttpContext http)
     {
         var (manager, stack) = Target(http);
-        var revision = Find(Settled(manager, stack), stack, http.Number("to", "revision"));
+        var revision = Find(WithSyncedHistory(manager, stack), stack, http.Number("to", "revision"));
         var plan = await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted);
         await Respond.JsonAsync(http, plan, StackHistoryJson.Wire.StackRollbackDto);
     }
@@ -164,7 +164,7 @@ internal sealed class StackEndpoints(ApiContext context)
     private static ReconcileContext ContextOf(ManagerContext manager, StateSnapshot state) =>
         new(state, manager.Time.GetUtcNow(), manager.Ids);
 
-    private static StateSnapshot Settled(ManagerContext manager, string stack) =>
+    private static StateSnapshot WithSyncedHistory(ManagerContext manager, string stack) =>
         DeploymentLifecycle.WithSyncedHistory(ContextOf(manager, manager.State), stack);
 
     private static StackRevisions HistoryOf(StateSnapshot state, string stack)

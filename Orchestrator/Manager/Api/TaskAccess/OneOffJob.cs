@@ -24,7 +24,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
     public static OneOffJob Plan(ManagerContext manager, string target, NodeId self)
     {
         var state = manager.State;
-        var (source, model) = TaskTargets.FindService(state, target);
+        var (source, task) = TaskTargets.FindService(state, target);
         manager.Audit?.Name = source.Spec.Name;
         manager.Require(new Permission(Verb.Create, "service"), "the command runs in a temporary service");
         ServicePrivileges.RequireControl(manager, state, source);
@@ -33,7 +33,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         var name = source.Spec.Name[..Math.Min(source.Spec.Name.Length, Limits.NameLength - suffix.Length)] + suffix;
         try
         {
-            return new(manager, source, OneOffPlan.For(state, source, model, name, self, manager.Time.GetUtcNow()));
+            return new(manager, source, OneOffPlan.For(state, source, task, name, self, manager.Time.GetUtcNow()));
         }
         catch (TemplateException e)
         {

@@ -56,8 +56,8 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         var task = TaskTargets.Find(state, http.RouteText("id"), container);
         manager.Audit?.Name = TaskTargets.NameOf(state, task);
         ServicePrivileges.RequireTaskAccess(manager, state, task);
-        var member = ContainerChoice.IsMember(state, task, container) ? container : "";
-        if (member.Length > 0 && ContainerChoice.NodeProblem(state, task) is { } problem)
+        var selected = ContainerChoice.IsPodContainer(state, task, container) ? container : "";
+        if (selected.Length > 0 && ContainerChoice.NodeProblem(state, task) is { } problem)
             throw ApiException.Conflict(problem);
         if (!http.WebSockets.IsWebSocketRequest)
         {
@@ -67,7 +67,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         }
         using var socket = await AcceptAsync(http, task.Key);
         await new TaskSocket(socket, manager).ServeAsync(
-            json => Task.FromResult((task.NodeId!.Value, Select(member, read(task.Id, json)))), http.RequestAborted);
+            json => Task.FromResult((task.NodeId!.Value, Select(selected, read(task.Id, json)))), http.RequestAborted);
     }
 
     private async Task ServeInNewTaskAsync(HttpContext http)

@@ -13,12 +13,12 @@ internal static class ContainerChoice
         PodOptions.MainName.Of(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task));
 
     /// <summary>Whether the name belongs to an init container or sidecar of the task.</summary>
-    public static bool IsMember(StateSnapshot state, ServiceTask task, string name) =>
+    public static bool IsPodContainer(StateSnapshot state, ServiceTask task, string name) =>
         state.SpecOf(task).Template.PodContainers().Any(member => member.Name == name);
 
     /// <param name="name">empty for the main container</param>
     public static bool Has(StateSnapshot state, ServiceTask task, string name) =>
-        name.Length == 0 || IsMember(state, task, name) || name == MainName(state, task);
+        name.Length == 0 || IsPodContainer(state, task, name) || name == MainName(state, task);
 
     /// <summary>An agent before version 0.3 would ignore the selection, and use the main container.</summary>
     public static string? NodeProblem(StateSnapshot state, ServiceTask task) =>

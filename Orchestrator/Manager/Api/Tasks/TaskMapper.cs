@@ -64,18 +64,18 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// <summary>Docker numbers job slots from 0, and its clients would wait forever for slot 0.</summary>
     private static bool IsNumberedJob(ServiceTask task) => task is { Run: > 0, Slot: > 0 };
 
-    private TaskStatusDto Status(ServiceTask task, string? blocked) => new()
+    private TaskStatusDto Status(ServiceTask task, string? stopBlocker) => new()
     {
         Timestamp = task.Status.Timestamp,
         State = task.Status.CurrentState.Name(),
         Message = Wire.OrNull(task.Status.Message),
         Err = Wire.OrNull(Problem(task)),
         Restarting = task.Status.Details.Kind == TaskErrorKind.Restarting ? true : null,
-        Notice = Wire.OrNull(Notice(task, blocked)),
-        UploadsNotApplied = blocked is null
+        Notice = Wire.OrNull(Notice(task, stopBlocker)),
+        UploadsNotApplied = stopBlocker is null
             && (task.Status.HasUnappliedUploads || ReleasedTexts.HasUnappliedUploads(task.Status)) ? true : null,
         Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. UnsavedData.WarningsOf(state, task)],
-        StopBlockedBy = blocked,
+        StopBlockedBy = stopBlocker,
         Primary = IsPrimary(task),
         ContainerStatus = task.Status.Container is { } container
             ? new() { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode ?? 0 }
@@ -115,10 +115,10 @@ internal sealed class TaskMapper(StateSnapshot state)
         return primary == task.Id;
     }
 
-    private string Notice(ServiceTask task, string? blocked)
+    private string Notice(ServiceTask task, string? stopBlocker)
     {
-        var notice = blocked is null ? task.Status.Notice : $"not stopped yet, because {blocked}";
-        if (blocked is null && Primaries.PassesProbe(state, task) && IsPrimary(task) == false)
+        var notice = stopBlocker is null ? task.Status.Notice : $"not stopped yet, because {stopBlocker}";
+        if (stopBlocker is null && Primaries.PassesProbe(state, task) && IsPrimary(task) == false)
             notice = "also passes the role probe, but only one task is the primary";
         if (task.Status.ImageVolumes.IsEmpty)
             return notice;

@@ -56,13 +56,13 @@ internal static class VolumeDiagnosis
         var host = node.Description.Hostname;
         foreach (var found in node.Description.Volumes?.Volumes ?? [])
             if (found.IsLocal && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
-                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } used]
-                && !state.Volumes.StartingWith($"{used.Name}/").Any(row => row.Value.Id == found.Id))
-                yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(used)}",
-                    $"tasks use Docker volume {used.EngineName} on node {used.Hostname}, which may be older after a "
-                    + "restore or an upgrade",
+                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current]
+                && !state.Volumes.StartingWith($"{current.Name}/").Any(row => row.Value.Id == found.Id))
+                yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(current)}",
+                    $"tasks use Docker volume {current.EngineName} on node {current.Hostname}, which may be older "
+                    + "after a restore or an upgrade",
                     "compare their data; to switch, scale the service to 0 and run swarmnet volume reset "
-                    + $"--node {host} --copy {found.Name} {EngineNames.Arguments(used.Name)}");
+                    + $"--node {host} --copy {found.Name} {EngineNames.Arguments(current.Name)}");
     }
 
     private static string NameOf(Volume volume) => Namespaces.Qualify(volume.Namespace, volume.DisplayName);

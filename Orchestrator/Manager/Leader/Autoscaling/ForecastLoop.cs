@@ -14,14 +14,14 @@ internal sealed class ForecastLoop(StateStore store, IUsageHistory history, Time
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
 
     private readonly ForecastCache _cache = new(history);
-    private readonly Signal _missed = new(time);
+    private readonly Signal _cacheMiss = new(time);
 
     /// <summary>The forecast minimum of replicas. Thread-safe. A service's first call starts its forecasts.</summary>
     public int Floor(ReconcileContext context, Service service)
     {
         var floor = _cache.FloorAt(context.Now, context.State, service);
         if (floor is null)
-            _missed.Set();
+            _cacheMiss.Set();
         return floor ?? 0;
     }
 
@@ -31,7 +31,7 @@ internal sealed class ForecastLoop(StateStore store, IUsageHistory history, Time
     {
         while (true)
         {
-            await (_cache.Services.Count == 0 ? _missed.WaitAsync(ct) : _missed.WaitAsync(Interval, ct));
+            await (_cache.Services.Count == 0 ? _cacheMiss.WaitAsync(ct) : _cacheMiss.WaitAsync(Interval, ct));
             foreach (var service in _cache.Services)
             {
                 ct.ThrowIfCancellationRequested();

@@ -106,7 +106,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
             : null;
 
     private Task FinishAsync(ResticResult result, CancellationToken ct) => WriteAsync(
-        (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).After(result, _listings), ct);
+        (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).AfterStep(result, _listings), ct);
 
     private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) => WriteAsync((_, run) =>
     {

@@ -19,7 +19,7 @@ internal sealed partial class ImageLoop(
 
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan CollectionPause = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SlowPause = TimeSpan.FromMinutes(1);
 
     /// <summary>Leaves time to deploy an image after pushing it.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(10);
@@ -108,7 +108,7 @@ internal sealed partial class ImageLoop(
         {
             { Service: { } service } => CopyFromPeerAsync(job.Node, new PeerImage(service, job.Image), stop.Token),
             { IsCopy: true } => CopyPushedAsync(job.Node, job.Image, stop.Token),
-            _ => CollectAsync(job.Node, stop.Token),
+            _ => PruneAsync(job.Node, stop.Token),
         };
         if (await Task.WhenAny(work, attempt.Unneeded.Task) != work)
             await stop.CancelAsync();
@@ -186,7 +186,7 @@ internal sealed partial class ImageLoop(
         await _nodes.RequestAsync(target, import with { Operation = ImageOperation.Reject, Reason = reason }, ct);
     }
 
-    private async Task CollectAsync(NodeId node, CancellationToken ct)
+    private async Task PruneAsync(NodeId node, CancellationToken ct)
     {
         try
         {
@@ -231,6 +231,6 @@ internal sealed partial class ImageLoop(
         /// <summary>No task waits for the copy.</summary>
         public bool IsSpare { get; init; }
 
-        public TimeSpan Pause => IsCopy && !IsSpare ? CopyPause : CollectionPause;
+        public TimeSpan Pause => IsCopy && !IsSpare ? CopyPause : SlowPause;
     }
 }

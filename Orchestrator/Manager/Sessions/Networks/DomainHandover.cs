@@ -26,7 +26,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
     {
         var next = SortedMap<DomainHandover>.Empty.ToBuilder();
         foreach (var (id, handover) in before.Handovers)
-            if (handover.IsTaken && handover.IsOpen(now) && IsStarting(state, new(id)))
+            if (handover.IsTaken && handover.IsActive(now) && IsStarting(state, new(id)))
                 next[id] = handover;
         // A new port may be one that the gateway has to release.
         var hasNewPorts = new Lazy<bool>(() => changed.Any(id => (state.Service(new(id))?.IngressPorts ?? [])
@@ -42,8 +42,8 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
                 .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
             var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
             // While a client is deploying, any domain without an owner may still get one.
-            var isPending = isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
-            var keepsOldDomains = isPending && current.IsOpen(now) && !leavesStack && !hasNewPorts.Value;
+            var awaitsOwner = isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
+            var keepsOldDomains = awaitsOwner && current.IsActive(now) && !leavesStack && !hasNewPorts.Value;
             if (keepsOldDomains)
                 foreach (var id in ids)
                     next[id] = current;
@@ -55,7 +55,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
     }
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
-    private bool IsOpen(DateTimeOffset now) => Since <= now && now < Since + (IsTaken ? StartLimit : Limit);
+    private bool IsActive(DateTimeOffset now) => Since <= now && now < Since + (IsTaken ? StartLimit : Limit);
 
     private static IEnumerable<Move> MovesOf(RouteTable before, IEnumerable<string> changed, StateSnapshot state)
     {

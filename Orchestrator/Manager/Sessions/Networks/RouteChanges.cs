@@ -116,7 +116,7 @@ internal sealed class RouteChanges
         before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
         && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
         && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
-        && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
+        && ServiceRoutes.ShouldRun(before) == ServiceRoutes.ShouldRun(after)
         && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
         && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
         && before.IsIsolated == after.IsIsolated

@@ -117,22 +117,22 @@ internal sealed record RouteTable
         return index.ToImmutable();
     }
 
-    private SortedMap<ImmutableArray<NetworkId>> JoinedAfter(StateSnapshot state, IReadOnlyCollection<string> hosts)
+    private SortedMap<ImmutableArray<NetworkId>> JoinedAfter(StateSnapshot state, IReadOnlyCollection<string> nodes)
     {
-        if (hosts.Count == 0)
+        if (nodes.Count == 0)
             return Joined;
         var joined = Joined.ToBuilder();
-        foreach (var host in hosts)
+        foreach (var node in nodes)
         {
-            var networks = state.TasksOn(new(host)).Values
+            var networks = state.TasksOn(new(node)).Values
                 .Where(task => task.Status.State.HoldsResources())
                 .SelectMany(task => NetworksOf(state, task))
                 .Distinct()
                 .ToImmutableArray();
             if (networks.IsEmpty)
-                joined.Remove(host);
+                joined.Remove(node);
             else
-                joined[host] = networks;
+                joined[node] = networks;
         }
         return joined.ToImmutable();
     }

@@ -34,7 +34,7 @@ internal sealed record ServiceRoutes
     public ImmutableArray<string> Inputs { get; private init; } = [];
 
     /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
-    private bool IsPublished { get; init; }
+    private bool IsClusterWide { get; init; }
 
     /// <summary>Builds the rows of the service and its reachable tasks, and collects their networks.</summary>
     /// <param name="before">the routes of an earlier state; unchanged rows keep their objects</param>
@@ -50,7 +50,7 @@ internal sealed record ServiceRoutes
             return null;
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var hasDomain = sent?.Http is { Routes.IsEmpty: false };
-        var isPublished = hasDomain || HasOtherEntryPoint(state, stored, service, sent);
+        var isClusterWide = hasDomain || HasOtherEntryPoint(state, stored, service, sent);
         var noneServes = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node)));
         if (sent is not null && service is not null && noneServes)
@@ -69,7 +69,7 @@ internal sealed record ServiceRoutes
                 row = row with { Serves = false, IsOnTrial = true };
             tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
-            isPublished |= IsPublishedBy(state.SpecOf(task), isRemoved: service is null);
+            isClusterWide |= NeedsAllNodes(state.SpecOf(task), isRemoved: service is null);
         }
         networks.UnionWith(sent?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
         if (sent is null && tasks.Count == 0)
@@ -79,7 +79,7 @@ internal sealed record ServiceRoutes
             Service = before?.Service is { } known && sent is not null && Canonical.Same(known, sent) ? known : sent,
             Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
-            IsPublished = isPublished,
+            IsClusterWide = isClusterWide,
             Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
             Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, sent?.Http),
         };
@@ -103,14 +103,14 @@ internal sealed record ServiceRoutes
     }
 
     /// <param name="networks">the networks that are sent to the node</param>
-    public bool IsVisibleTo(ImmutableArray<NetworkId> networks) => IsPublished || Networks.Any(networks.Contains);
+    public bool IsVisibleTo(ImmutableArray<NetworkId> networks) => IsClusterWide || Networks.Any(networks.Contains);
 
     private static bool HasOtherEntryPoint(
         StateSnapshot state, Service? stored, Service? served, RoutedService? row) =>
         served is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
         || WorkloadPorts.MayHaveClients(state, served) || row?.Http is { IsAuthServer: true };
 
-    private static bool IsPublishedBy(ServiceSpec taskSpec, bool isRemoved) =>
+    private static bool NeedsAllNodes(ServiceSpec taskSpec, bool isRemoved) =>
         taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
         || (isRemoved && GatewayOptions.Domains.IsSet(taskSpec));
 
@@ -132,7 +132,7 @@ internal sealed record ServiceRoutes
         {
             Service = row with { Http = http },
             Tasks = http.Routes.IsEmpty ? Tasks : Merge(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
-            IsPublished = true,
+            IsClusterWide = true,
             Certificates = before.Certificates,
             Inputs = before.Inputs,
         };
@@ -185,7 +185,7 @@ internal sealed record ServiceRoutes
             Addresses = WorkloadPorts.Reachable(state, task, service, DefaultRouteFirst(state, task)),
             Aliases = TaskAliases.Of(task, spec, node),
             Subdomain = IdentityOptions.Subdomain.Of(spec),
-            IsDesired = IsWanted(task),
+            IsDesired = ShouldRun(task),
             Revision = task.Revision,
             HttpPort = service is null ? 0 : TargetPorts.Of(state, service, task),
             Targets = service is null ? [] : TargetPorts.TargetsOf(state, service, task),
@@ -205,7 +205,7 @@ internal sealed record ServiceRoutes
 
     private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneServes) =>
         RouteChanges.MayCarryTraffic(node)
-        && ((noneServes && Serves(task)) || task.Status.IsPrimary || (IsWanted(task) && IsStateful(state, task)));
+        && ((noneServes && Serves(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
 
     /// <summary>A task whose stop waits for a long request keeps serving, or all other requests would wait.</summary>
     private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
@@ -267,15 +267,15 @@ internal sealed record ServiceRoutes
     /// True for a task that is suspended, as for a backup. Its node may resume it while no manager can update the
     /// routes, so it keeps the traffic that no other task could take.
     /// </summary>
-    public static bool MayResume(ServiceTask task) => task.Suspension is not null && IsWanted(task)
+    public static bool MayResume(ServiceTask task) => task.Suspension is not null && ShouldRun(task)
         && task.Suspension.PhaseIn(task.Status) is not null;
 
-    public static bool IsWanted(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
+    public static bool ShouldRun(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
 
     /// <summary>A replacement that may start, and so may become ready while no manager can report that.</summary>
     public static bool IsTakingOver(ServiceTask task) => task is
     {
-        IsReleased: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,
+        MayStart: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,
     };
 
     /// <param name="served">the service with the domains and access rules that apply now</param>
@@ -338,6 +338,6 @@ internal sealed record ServiceRoutes
 
     private bool IsSameAs(ServiceRoutes right) =>
         ReferenceEquals(Service, right.Service) && ReferenceEquals(Tasks, right.Tasks)
-        && IsPublished == right.IsPublished && Networks.AsSpan().SequenceEqual(right.Networks.AsSpan())
+        && IsClusterWide == right.IsClusterWide && Networks.AsSpan().SequenceEqual(right.Networks.AsSpan())
         && Inputs.SequenceEqual(right.Inputs) && Certificates.SequenceEqual(right.Certificates);
 }

@@ -66,7 +66,7 @@ internal static class VolumeIdentities
     {
         if (state.Level < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
-        var successor = RowsOf(state, copy.Name)
+        var successor = CopiesOf(state, copy.Name)
             .Where(row => row is { IsActive: true, Hold: not { IsLoading: true } } && row.Generation > copy.Generation)
             .MinBy(row => row.Generation);
         return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));
@@ -76,11 +76,11 @@ internal static class VolumeIdentities
     {
         if (state.Level < Formats.Version05 || identity.Successor is not { } successor)
             return null;
-        var isKnown = RowsOf(state, identity.Name).Any(row => row.Generation >= successor.Generation);
+        var isKnown = CopiesOf(state, identity.Name).Any(row => row.Generation >= successor.Generation);
         return !isKnown && IsAuthentic(state, successor.ToIdentity(identity.Name)) ? successor : null;
     }
 
-    private static IEnumerable<Volume> RowsOf(StateSnapshot state, string name) =>
+    private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) =>
         state.Volumes.StartingWith($"{name}/").Select(row => row.Value);
 
     private static bool IsAuthentic(StateSnapshot state, VolumeIdentity identity) =>

@@ -139,14 +139,14 @@ internal static class HostRules
         foreach (var ports in single.ToLookup(port => port.Entry4 is not null))
         {
             var family = ports.Key ? 4 : 6;
-            Add($"at{family}", ports.Select(port => $"{KeyOf(port.Key)} : {Entry(port)}"));
+            Add($"at{family}", ports.Select(port => $"{KeyOf(port.Key)} : {RouterAddress(port)}"));
             Add($"single{family}", ports.Select(port => KeyOf(port.Key)));
         }
         foreach (var ports in excepted.ToLookup(port => VethPair.Family(port.Address!)))
             Add($"except{ports.Key}", ports.Select(KeyOf));
         return text.ToString();
 
-        IPAddress Entry(LocalPort port) =>
+        IPAddress RouterAddress(LocalPort port) =>
             port.Entry4 is null ? range6.Translate(port.Entry6!) : range4.Translate(port.Entry4);
 
         static string KeyOf(LocalPortKey port) => $"{port.Address} . {ProtocolName.Of(port.Protocol)} . {port.Number}";

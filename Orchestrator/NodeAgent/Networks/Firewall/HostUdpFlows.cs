@@ -42,7 +42,7 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
             var isPublished =
                 ports.Contains(port) || (ports.Contains(port with { Address = null }) && !exceptions.Contains(port));
             return flow.IsUdp && (hostAddresses.Contains(flow.Destination) || IPAddress.IsLoopback(flow.Destination))
-                && isPublished != OverlayAddresses.IsEntry(flow.Server);
+                && isPublished != OverlayAddresses.IsDnatTarget(flow.Server);
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed class PortGuard(string netns) : IDisposable
     private Dictionary<LocalPortKey, ImmutableArray<PortHolder>> _taken = [];
 
     /// <summary>The addresses that are left to the host's resolver, whether or not it is running.</summary>
-    internal static IEnumerable<LocalPortKey> ReservedOf(LocalPortKey port) =>
+    internal static IEnumerable<LocalPortKey> ResolverPortsOf(LocalPortKey port) =>
         port is { Number: Dns, Address: null } ? Resolvers.Select(address => port with { Address = address }) : [];
 
     /// <summary>Reserves the given ports, and releases all others.</summary>

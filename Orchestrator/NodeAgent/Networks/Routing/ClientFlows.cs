@@ -45,7 +45,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
             flow => flow.Mark != RouterRules.OutboundMark || !flow.Server.Equals(flow.Destination));
 
         var inUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpen(flow))
-            .Where(flow => OverlayAddresses.IsEntry(flow.Destination)).Select(flow => flow.Server).ToHashSet();
+            .Where(flow => OverlayAddresses.IsDnatTarget(flow.Destination)).Select(flow => flow.Server).ToHashSet();
         var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark
             || (!inUse.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
 
@@ -53,12 +53,12 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         var resets = _resets[family];
         var waiting = _table.AwaitingServer(
             Array.FindAll(flows, flow => dead.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
-        var due = resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
+        var toChallenge = resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
         // A client of a stopping task is moved only if it uses UDP, or if its handshake is unanswered.
         var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
             family, [.. dead.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);
-        ChallengeSegments.Send(netns, due);
+        ChallengeSegments.Send(netns, toChallenge);
         if (Array.FindAll(moved, flow => flow.State == Unanswered) is { Length: > 0 } unanswered)
         {
             await Task.Delay(HandshakeTime, time, ct);
@@ -92,7 +92,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     {
         var flows = await _table.ListAsync(family, ct);
         var changed = flows.Where(flow => flow.IsUdp && (destinations.Contains(flow.Destination)
-            || (ports.Contains(flow.Port) && OverlayAddresses.IsEntry(flow.Destination))));
+            || (ports.Contains(flow.Port) && OverlayAddresses.IsDnatTarget(flow.Destination))));
         await _table.DeleteAsync(family, [.. changed], ct);
     }
 

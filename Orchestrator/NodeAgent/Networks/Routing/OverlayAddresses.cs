@@ -23,15 +23,13 @@ internal static class OverlayAddresses
     internal const string DnsAddress = "169.254.77.53";
 
     /// <summary>A placeholder next hop for a client's entry node. The real MAC is set when the frame leaves.</summary>
-    internal const string AnyHop4 = "169.254.255.255";
-    internal const string AnyHop6 = "fe80::ffff";
     internal const string AnyMac = "02:73:6e:00:ff:ff";
 
     /// <summary>The VNI of the single VXLAN network that connects all routers.</summary>
     internal const int Vxlan = 29550;
 
     /// <summary>Whether the host translates published ports to this address.</summary>
-    internal static bool IsEntry(IPAddress address) => UplinkRange.All.Any(range => range.IsEntry(address));
+    internal static bool IsDnatTarget(IPAddress address) => UplinkRange.All.Any(range => range.IsDnatTarget(address));
 
     /// <param name="index">an index below <see cref="EntryLimit"/></param>
     internal static IPAddress Entry(int index, AddressFamily family) => IPAddress.Parse(

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Orchestrator.NodeAgent.Networks.Firewall;
-using Orchestrator.NodeAgent.Networks.HelperProcess;
 using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
@@ -142,17 +141,17 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Lists the existing chains, routes to other nodes, and gateway addresses.</summary>
     internal async Task<RouterLeftovers> ListLeftoversAsync(CancellationToken ct)
     {
-        var left = new SortedDictionary<string, LinkEntry>(StringComparer.Ordinal);
+        var left = new SortedDictionary<string, KernelEntry>(StringComparer.Ordinal);
         foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
             foreach (var route in await ReadAsync(["ip", family, "-j", "route", "show", "dev", "vx0"], ct))
                 if (Text(route, "gateway") is { Length: > 0 } hop && IPAddress.TryParse(Text(route, "dst"), out var to))
-                    left[$"route {to}"] = new LinkEntry("", $"route del {to} via {hop} dev vx0", hop);
+                    left[$"route {to}"] = new KernelEntry("", $"route del {to} via {hop} dev vx0", hop);
         foreach (var device in await ReadAsync(["ip", "-4", "-j", "addr", "show", "dev", "lo"], ct))
             foreach (var address in device.GetProperty("addr_info").EnumerateArray())
             {
                 var own = Text(address, "local");
                 if (own != OverlayAddresses.DnsAddress && own != "127.0.0.1")
-                    left[$"addr {own}"] = new LinkEntry("", $"addr del {own}/32 dev lo");
+                    left[$"addr {own}"] = new KernelEntry("", $"addr del {own}/32 dev lo");
             }
         var chains = await programs.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
         using var document = JsonDocument.Parse(chains);
@@ -272,7 +271,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 internal sealed record RouterObservation(bool Exists, bool IsUp, string? Link);
 
 /// <summary>The chains and routes that a previous daemon left in a router.</summary>
-internal sealed record RouterLeftovers(ImmutableArray<string> Chains, SortedDictionary<string, LinkEntry> Links);
+internal sealed record RouterLeftovers(ImmutableArray<string> Chains, SortedDictionary<string, KernelEntry> Routes);
 
 /// <summary>The VXLAN device that connects the routers of all nodes.</summary>
 /// <param name="Self">number of this node</param>

@@ -4,12 +4,12 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>The commands that move the router from one <see cref="RouterState"/> to another, in order.</summary>
 /// <param name="Forwarding">for <c>bridge -batch</c></param>
-/// <param name="Links">for <c>ip -batch</c>: addresses that connections may soon go to</param>
+/// <param name="Routes">for <c>ip -batch</c>: addresses that connections may soon go to</param>
 /// <param name="Rules">for <c>nft -f</c>: one transaction</param>
 /// <param name="Leftovers">for <c>ip -force -batch</c>: removes unused entries, some of which may be gone</param>
 /// <param name="FormerNetworks">chains of removed networks, which can be deleted once no interface uses them</param>
 internal sealed record RouterChange(
-    string Forwarding, string Links, string Rules, string Leftovers, ImmutableArray<string> FormerNetworks)
+    string Forwarding, string Routes, string Rules, string Leftovers, ImmutableArray<string> FormerNetworks)
 {
     /// <summary>Limits the length of a batch line, because an error message quotes the whole line.</summary>
     private const int ElementsPerLine = 1000;
@@ -27,15 +27,15 @@ internal sealed record RouterChange(
         foreach (var name in former[false])
             rules.Append(DeleteChain(name));
         return new RouterChange(
-            Adds(before.Forwarding, after.Forwarding), Adds(before.Links, after.Links), rules.ToString(),
-            Deletes(before.Links, after.Links), [.. former[true]]);
+            Adds(before.Forwarding, after.Forwarding), Adds(before.Routes, after.Routes), rules.ToString(),
+            Deletes(before.Routes, after.Routes), [.. former[true]]);
     }
 
     /// <summary>A full resync, as after a daemon start, which works whatever the router currently contains.</summary>
     /// <param name="found">names of the existing chains</param>
     /// <param name="left">the existing routes and addresses, each with its removal command</param>
     internal static RouterChange FromScratch(
-        IReadOnlyCollection<string> found, SortedDictionary<string, LinkEntry> left, RouterState after)
+        IReadOnlyCollection<string> found, SortedDictionary<string, KernelEntry> left, RouterState after)
     {
         var rules = new StringBuilder(RouterRules.Text());
         foreach (var (name, text) in after.Chains)
@@ -46,7 +46,7 @@ internal sealed record RouterChange(
         foreach (var name in found.Where(name => IsOfServices(name) && !after.Chains.ContainsKey(name)))
             rules.Append($"delete chain inet sn {name}\n");
         return new RouterChange(
-            Adds([], after.Forwarding), Adds([], after.Links), rules.ToString(), Deletes(left, after.Links),
+            Adds([], after.Forwarding), Adds([], after.Routes), rules.ToString(), Deletes(left, after.Routes),
             [.. found.Where(name => IsOfNetwork(name) && !after.Chains.ContainsKey(name))]);
     }
 
@@ -75,13 +75,13 @@ internal sealed record RouterChange(
     }
 
     private static string Adds(
-        SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
+        SortedDictionary<string, KernelEntry> before, SortedDictionary<string, KernelEntry> after) =>
         string.Concat(after
             .Where(entry => !before.TryGetValue(entry.Key, out var old) || old != entry.Value)
             .Select(entry => entry.Value.Create + "\n"));
 
     private static string Deletes(
-        SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
+        SortedDictionary<string, KernelEntry> before, SortedDictionary<string, KernelEntry> after) =>
         string.Concat(before
             .Where(entry => !after.ContainsKey(entry.Key))
             .Select(entry => entry.Value.Delete + "\n"));

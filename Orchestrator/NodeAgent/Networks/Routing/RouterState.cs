@@ -10,13 +10,13 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>The desired kernel state of the router namespace, as text. Equal text needs no change.</summary>
 /// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
 /// <param name="Elements">the elements of <see cref="RouterRules.Sets"/></param>
-/// <param name="Links">for <c>ip -batch</c>: routes, neighbours, gateways</param>
+/// <param name="Routes">for <c>ip -batch</c>: routes, neighbours, gateways</param>
 /// <param name="Forwarding">for <c>bridge -batch</c>: where frames for other routers go</param>
 internal sealed record RouterState(
     SortedDictionary<string, string> Chains,
     SortedSet<RuleElement> Elements,
-    SortedDictionary<string, LinkEntry> Links,
-    SortedDictionary<string, LinkEntry> Forwarding)
+    SortedDictionary<string, KernelEntry> Routes,
+    SortedDictionary<string, KernelEntry> Forwarding)
 {
     /// <param name="networks">the networks of this node's tasks</param>
     /// <param name="published">host ports that are forwarded to this node's tasks</param>
@@ -47,13 +47,13 @@ internal sealed record RouterState(
             state.AddNames(view, local, mesh ?? MeshRedirect.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port, view);
-        foreach (var former in FormerEntries(view).ToLookup(entry => entry.Value, entry => entry.Key))
+        foreach (var former in FormerIngressIps(view).ToLookup(entry => entry.Value, entry => entry.Key))
             if (view.Services.GetValueOrDefault(former.Key.Value) is { } owner && CanRedirect(owner))
-                state.AddFormer(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
+                state.AddRedirects(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
         foreach (var port in published)
-            state.AddLocal(port);
-        foreach (var routeKey in state.Links.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
-            state.Links.Remove(routeKey);
+            state.AddHostPort(port);
+        foreach (var routeKey in state.Routes.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
+            state.Routes.Remove(routeKey);
         return state;
     }
 
@@ -62,19 +62,19 @@ internal sealed record RouterState(
     /// stopping task, and their connections keep using its address.
     /// </summary>
     /// <returns>the addresses of the kept routes</returns>
-    internal HashSet<IPAddress> KeepFormerRoutes(SortedDictionary<string, LinkEntry> before)
+    internal HashSet<IPAddress> KeepFormerRoutes(SortedDictionary<string, KernelEntry> before)
     {
-        var hops = Links.Values.Select(link => link.Hop).Where(hop => hop.Length > 0).ToHashSet();
+        var hops = Routes.Values.Select(route => route.Hop).Where(hop => hop.Length > 0).ToHashSet();
         var kept = new HashSet<IPAddress>();
-        foreach (var (key, link) in before)
-            if (hops.Contains(link.Hop) && Links.TryAdd(key, link))
+        foreach (var (key, route) in before)
+            if (hops.Contains(route.Hop) && Routes.TryAdd(key, route))
                 kept.Add(IPAddress.Parse(key.AsSpan("route ".Length)));
         return kept;
     }
 
     /// <returns>the commands for <c>ip -batch</c></returns>
     internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
-        addresses.Select(address => Links.Remove($"route {address}", out var link) ? link.Delete + "\n" : ""));
+        addresses.Select(address => Routes.Remove($"route {address}", out var route) ? route.Delete + "\n" : ""));
 
     private void AddNode(RoutedNode node, NetworkView view)
     {
@@ -89,10 +89,10 @@ internal sealed record RouterState(
             "inet sn node_of", OverlayAddresses.CallerMac(number), $"{RouterRules.CallerMark + number}"));
         Elements.Add(new RuleElement($"{FrameAddresses.Table} mac_of", $"{number}", mac));
         foreach (var hop in new[] { OverlayAddresses.Hop4(number), OverlayAddresses.Hop6(number) })
-            Links[$"neigh {hop}"] = new LinkEntry(
+            Routes[$"neigh {hop}"] = new KernelEntry(
                 $"neigh replace {hop} lladdr {mac} dev vx0 nud permanent", $"neigh del {hop} dev vx0");
         var end = DataTransport.EndpointOf(node, address, view);
-        Forwarding[mac] = new LinkEntry(
+        Forwarding[mac] = new KernelEntry(
             $"fdb replace {mac} dev vx0 dst {end.Address} port {end.Port} self permanent",
             $"fdb del {mac} dev vx0 dst {end.Address} port {end.Port} self");
     }
@@ -111,7 +111,7 @@ internal sealed record RouterState(
             : $"ct mark set 0x{RouterRules.OutboundMark:x} meta mark set 0x20000 accept");
         Chains[$"net_{network.Number}"] = string.Join('\n', rules);
         if (Ip(network.Gateway) is { } gateway)
-            Links[$"addr {gateway}"] = new LinkEntry(
+            Routes[$"addr {gateway}"] = new KernelEntry(
                 $"addr replace {gateway}/32 dev lo", $"addr del {gateway}/32 dev lo");
     }
 
@@ -123,7 +123,7 @@ internal sealed record RouterState(
             var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
 
             // The delete names the next hop, because a local interface may have the address by then.
-            Links[$"route {address}"] = new LinkEntry($"route replace {route} onlink", $"route del {route}", hop);
+            Routes[$"route {address}"] = new KernelEntry($"route replace {route} onlink", $"route del {route}", hop);
         }
     }
 
@@ -219,7 +219,7 @@ internal sealed record RouterState(
             from task in serving
             let target = TargetOf(task, port)
             where target > 0
-            from address in EntriesOf(task)
+            from address in IngressIpsOf(task)
             select new IPEndPoint(address, (int)target)).ToArray();
         foreach (var family in new[] { 4, 6 })
         {
@@ -236,14 +236,14 @@ internal sealed record RouterState(
     /// The addresses at which local tasks received published ports but accept no new connections, each with the
     /// service that had it last.
     /// </summary>
-    private static Dictionary<IPAddress, ServiceId> FormerEntries(NetworkView view)
+    private static Dictionary<IPAddress, ServiceId> FormerIngressIps(NetworkView view)
     {
         var former = new Dictionary<IPAddress, ServiceId>();
         foreach (var task in view.RemovedTasks)
-            foreach (var address in EntriesOf(task))
+            foreach (var address in IngressIpsOf(task))
                 former[address] = task.Service;
         foreach (var task in view.Tasks.Values)
-            foreach (var address in EntriesOf(task))
+            foreach (var address in IngressIpsOf(task))
                 if (task.Node == view.Self && !task.Serves)
                     former[address] = task.Service;
                 else
@@ -255,9 +255,9 @@ internal sealed record RouterState(
     private static bool CanRedirect(RoutedService service) =>
         service.Ports.Any(port => port.Published > 0) && !service.Ports.Any(port => SlotTargets.IsSlotPort(port.Name));
 
-    private void AddFormer(IGrouping<ServiceId, IPAddress> former, IEnumerable<RoutedTask> serving, int self)
+    private void AddRedirects(IGrouping<ServiceId, IPAddress> former, IEnumerable<RoutedTask> serving, int self)
     {
-        foreach (var targets in serving.SelectMany(EntriesOf).GroupBy(Family))
+        foreach (var targets in serving.SelectMany(IngressIpsOf).GroupBy(Family))
         {
             var chain = $"former_{former.Key}_{targets.Key}";
             Chains[chain] = Dnat("", Protocol(targets.First()),
@@ -267,7 +267,7 @@ internal sealed record RouterState(
         }
     }
 
-    private void AddLocal(LocalPort port)
+    private void AddHostPort(LocalPort port)
     {
         foreach (var (entry, target) in port.Mappings())
         {
@@ -305,7 +305,7 @@ internal sealed record RouterState(
         [.. tasks.SelectMany(task => task.Addresses).Where(address => address.Network == network).SelectMany(IpsOf)];
 
     /// <summary>The addresses at which the task receives traffic from published ports.</summary>
-    private static IEnumerable<IPAddress> EntriesOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(IpsOf);
+    private static IEnumerable<IPAddress> IngressIpsOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(IpsOf);
 
     internal static IEnumerable<IPAddress> IpsOf(NetworkAddress address) =>
         new[] { Ip(address.Address), Ip(address.Address6) }.OfType<IPAddress>();
@@ -335,4 +335,4 @@ internal readonly record struct RuleElement(string Set, string Key, string Value
 /// <summary>The <c>ip</c> or <c>bridge</c> commands that create and remove an entry.</summary>
 /// <param name="Create">the idempotent create command; empty for an entry that was found in the kernel</param>
 /// <param name="Hop">the next hop of a route to a task; empty for anything else</param>
-internal readonly record struct LinkEntry(string Create, string Delete, string Hop = "");
+internal readonly record struct KernelEntry(string Create, string Delete, string Hop = "");

@@ -69,7 +69,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     private static bool Uses(Flow flow, UplinkRange range)
     {
         var address = flow.Mark == RouterRules.OutboundMark ? flow.ReplyDestination.Address : flow.Destination;
-        return range.IsEntry(address) && flow.State is not ("TIME_WAIT" or "CLOSE");
+        return range.IsDnatTarget(address) && flow.State is not ("TIME_WAIT" or "CLOSE");
     }
 
     private static string HostCommands(UplinkRange range) => $"""

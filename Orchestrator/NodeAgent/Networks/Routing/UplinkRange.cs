@@ -40,7 +40,7 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
         address.AddressFamily == AddressFamily.InterNetworkV6 ? Fallback6 : Fallback4;
 
     /// <summary>Whether the host translates published ports to this address.</summary>
-    internal bool IsEntry(IPAddress address) => address.Equals(Router) || Entries.Contains(address);
+    internal bool IsDnatTarget(IPAddress address) => address.Equals(Router) || Entries.Contains(address);
 
     /// <summary>The address that has the same offset in this range as an address has in the default range.</summary>
     internal IPAddress Translate(IPAddress address)

@@ -73,7 +73,7 @@ internal static class ContainerMapper
         return new Engine.EndpointSettings
         {
             // No engine aliases on swarmnet's own networks: the engine's DNS would return only this host's tasks.
-            Aliases = OrNull(network.ForeignDriver.Length > 0 ? network.Aliases : []),
+            Aliases = OrNull(network.EngineDriver.Length > 0 ? network.Aliases : []),
             DriverOpts = options,
         };
     }

@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using System.Net;
 using Docker.DotNet.Models;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;

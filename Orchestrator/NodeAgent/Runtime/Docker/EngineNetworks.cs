@@ -186,7 +186,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var existing = await ListAllAsync(ct);
         if (Owned(existing).TryGetValue(network.Id, out var created))
             return created.Name;
-        var request = network.ForeignDriver.Length == 0 ? OverlayRequest(network) : ForeignRequest(network, existing);
+        var request = network.EngineDriver.Length == 0 ? OverlayRequest(network) : ForeignRequest(network, existing);
         // An engine before API 1.44 would create a second network of the same name. A worker in Swarm mode has Swarm's
         // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
         if (existing.Any(other => other.Name == network.Name || other.Scope == "swarm"))
@@ -199,7 +199,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         {
             // An engine has no reason to reject a network of swarmnet's own driver, so that error is transient.
             throw new RuntimeException(
-                network.ForeignDriver.Length == 0 ? RuntimeFailure.Unavailable : RuntimeFailure.Rejected,
+                network.EngineDriver.Length == 0 ? RuntimeFailure.Unavailable : RuntimeFailure.Rejected,
                 $"cannot create network {network.Name} on this node's Docker engine: {e.Message}", e);
         }
         return request.Name;
@@ -242,7 +242,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var request = new NetworksCreateParameters
         {
             Name = network.Name,
-            Driver = network.ForeignDriver,
+            Driver = network.EngineDriver,
             Options = options,
             Labels = LabelsOf(network),
         };

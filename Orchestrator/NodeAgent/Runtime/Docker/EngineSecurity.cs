@@ -1,4 +1,3 @@
-using System.Net;
 using Orchestrator.Core.Names;
 using Engine = Docker.DotNet.Models;
 

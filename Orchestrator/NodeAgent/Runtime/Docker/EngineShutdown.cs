@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;

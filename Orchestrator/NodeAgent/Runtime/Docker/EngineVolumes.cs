@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json;
 using Orchestrator.Core.Names;
 using Engine = Docker.DotNet.Models;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Options;
 

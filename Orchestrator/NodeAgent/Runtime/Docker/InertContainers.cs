@@ -1,4 +1,3 @@
-using System.Net;
 using Docker.DotNet.Models;
 using Orchestrator.Core.Names;
 

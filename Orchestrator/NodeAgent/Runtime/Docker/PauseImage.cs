@@ -1,5 +1,4 @@
 using System.Formats.Tar;
-using System.Net;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;

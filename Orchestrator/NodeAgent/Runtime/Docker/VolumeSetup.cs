@@ -1,4 +1,3 @@
-using System.Net;
 using Orchestrator.Core.Options;
 using Engine = Docker.DotNet.Models;
 

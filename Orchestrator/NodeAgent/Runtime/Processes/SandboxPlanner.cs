@@ -48,10 +48,10 @@ internal sealed class SandboxPlanner(ProcessObserver states)
 
     private static SandboxPlan PlanJoined(RuntimeTask task)
     {
-        var foreign = task.Networks.FirstOrDefault(network => network.ForeignDriver.Length > 0);
+        var foreign = task.Networks.FirstOrDefault(network => network.EngineDriver.Length > 0);
         if (foreign is not null)
             throw Rejection(
-                $"network {foreign.Name} uses the Docker driver {foreign.ForeignDriver}, but this node runs tasks as "
+                $"network {foreign.Name} uses the Docker driver {foreign.EngineDriver}, but this node runs tasks as "
                 + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
         return new SandboxPlan(SandboxKind.Joined)

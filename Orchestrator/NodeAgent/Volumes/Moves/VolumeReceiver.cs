@@ -29,7 +29,7 @@ internal sealed class VolumeReceiver(
         {
             roots.AddRange(_directories.Select(TreeCalls.OpenRoot));
             readable.AddRange(roots.Select(TreeCalls.OpenForReading));
-            Describe(roots, start);
+            SendIndex(roots, start);
             for (var isFinal = false; !isFinal;)
             {
                 foreach (var root in roots)
@@ -47,7 +47,7 @@ internal sealed class VolumeReceiver(
         }
     }
 
-    private void Describe(List<SafeFileHandle> roots, VolumeTransferFrame start)
+    private void SendIndex(List<SafeFileHandle> roots, VolumeTransferFrame start)
     {
         using var present = new TreeSummary();
         roots.ForEach(root => present.AddTree(root, _ => channel.ReportProgress(0)));

@@ -90,7 +90,7 @@ internal sealed class BackupWork(DataScenario scenario, Office office)
     }
 
     private void Finish(BackupRun run, ResticResult result, IReadOnlyList<VolumeSnapshots> listings) => Write(
-        run, latest => new RunTransitions(office.State, latest, office.Now).After(result, listings),
+        run, latest => new RunTransitions(office.State, latest, office.Now).AfterStep(result, listings),
         () => _steps.Remove(run.Id));
 
     /// <summary>Decides again until the write is accepted, or the run has left the phase.</summary>

@@ -101,7 +101,7 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
         manager.CommitAsync(state =>
         {
             var binder = new PathBinder(state, state.Node(scenario.Cluster.Hosts[0].Id)!, isLocal: true, scenario.Now);
-            return binder.Bind([new PathUser(spec, [new ProjectPath { Source = Specs.ProjectFile }])]);
+            return binder.Bind([new ServicePaths(spec, [new ProjectPath { Source = Specs.ProjectFile }])]);
         }, None);
 
     private static async Task<FileReference> CreateFileAsync(ManagerContext manager, FileKind kind, string name)

@@ -79,7 +79,7 @@ internal sealed class CutoverPlan
     public IEnumerable<Leftover> OldLeftovers(OldSwarm old, HostContainers engines)
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();
-        var pending = Services.FindAll(move => !move.Old.IsHandedOver);
+        var pending = Services.FindAll(move => !move.Old.HasLeftSwarm);
         return new Leftovers(old.Nodes, engines, _state.HostOf, _state.AssumedDown.Contains).Of(
             pending.SelectMany(move => old.TasksOf(move.Old)), container => ids.Contains(container.ServiceId),
             pending.SelectMany(move => move.DataHosts)).Distinct();
@@ -95,7 +95,7 @@ internal sealed class CutoverPlan
     private void Add(OldService service, DataPlanner data)
     {
         var subject = $"service {service.Name}";
-        if (!service.IsHandedOver && _state.New.Service(service.Name) is not null)
+        if (!service.HasLeftSwarm && _state.New.Service(service.Name) is not null)
             Findings.Add(ImportFinding.InBothSystems(service));
         if (service is { Record: null, Current.UpdateStatus.State: { } updateState }
             && !updateState.EndsWith("completed", StringComparison.Ordinal))
@@ -105,7 +105,7 @@ internal sealed class CutoverPlan
         {
             Running = _state.Old.RunningOf(service).Count,
         };
-        if (!record.IsHandedOver)
+        if (!record.HasLeftSwarm)
             record = record with { Phase = CutoverPhase.Stopping, SlotNodes = data.SlotNodesOf(service), Removed = [] };
         Services.Add(new(
             service, new SpecTranslation(_state, service, Findings).Translate(data), record, data.HostsOf(service)));

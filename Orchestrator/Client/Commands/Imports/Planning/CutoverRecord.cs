@@ -50,7 +50,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     public ImmutableArray<string> Removed { get; init; } = [];
 
     /// <summary>Swarm's containers have ended, and swarmnet has recorded which node has each volume.</summary>
-    public bool IsHandedOver => Phase is CutoverPhase.Switching or CutoverPhase.Moved;
+    public bool HasLeftSwarm => Phase is CutoverPhase.Switching or CutoverPhase.Moved;
 
     public static CutoverRecord Begin(JsonObject original, string cluster) => new(
         CutoverPhase.Stopping, cluster, new JsonObject

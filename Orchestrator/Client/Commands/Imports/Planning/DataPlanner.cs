@@ -26,7 +26,7 @@ internal sealed class DataPlanner
             group new VolumeUse(service, slot) by storage.Name;
         foreach (var volume in uses.OrderBy(volume => volume.Key, StringComparer.Ordinal))
             Locate(volume.Key, [.. volume.Distinct()]);
-        foreach (var service in services.Where(service => !service.IsHandedOver))
+        foreach (var service in services.Where(service => !service.HasLeftSwarm))
             CheckService(service);
     }
 
@@ -78,7 +78,7 @@ internal sealed class DataPlanner
     private void Locate(string name, List<VolumeUse> all)
     {
         var subject = $"volume {name}";
-        var uses = all.FindAll(use => !use.Service.IsHandedOver);
+        var uses = all.FindAll(use => !use.Service.HasLeftSwarm);
         var replicated = uses.FindAll(use => !use.Service.IsGlobal);
         if (uses.Count == 0)
             return;
@@ -92,7 +92,7 @@ internal sealed class DataPlanner
             Block(subject, $"{ImportState.Join(replicated.Select(use => use.Service.Name))} use different copies, on "
                 + $"{Names(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
         if (nodes.Count > 1 || uses.Count > replicated.Count)
-            KeepCopies(name, nodes);
+            CheckPerNodeCopies(name, nodes);
         WarnOfOtherWriters(name);
     }
 
@@ -162,11 +162,11 @@ internal sealed class DataPlanner
                     + Old.NodeName(NodeOf(use)));
         if (_state.NewNode(node) is not { Description.Hostname: { } host } target)
             return; // CheckService reports the missing node
-        var handedOver = Old.Services.Where(old => old.IsHandedOver).Select(old => old.Name).ToHashSet();
+        var alreadyMoved = Old.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
         foreach (var copy in New.CopiesOf(name))
             if (copy.Operation is { } operation)
                 Block(subject, $"it is {operation}");
-            else if (copy.UsedBy.Any(task => copy.NodeId != target.Id || !handedOver.Contains(task.Split('.')[0])))
+            else if (copy.UsedBy.Any(task => copy.NodeId != target.Id || !alreadyMoved.Contains(task.Split('.')[0])))
                 Block(subject, $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
         if (New.HostsWith(name).Where(other => other != host).ToList() is [_, ..] others)
             Findings.Add(new(subject, $"the data on {host} is used, and the other copies, on "
@@ -175,7 +175,7 @@ internal sealed class DataPlanner
     }
 
     /// <summary>A task uses its node's existing copy only if swarmnet has no conflicting record of it.</summary>
-    private void KeepCopies(string name, List<string> nodes)
+    private void CheckPerNodeCopies(string name, List<string> nodes)
     {
         var hosts = nodes.Select(_state.HostOf).ToList();
         if (New.CopiesOf(name).FirstOrDefault(Conflicts) is { } other)

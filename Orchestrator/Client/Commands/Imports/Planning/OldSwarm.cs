@@ -101,7 +101,7 @@ internal sealed class OldService
     /// <summary>A service without replicas still has the data of its first slot.</summary>
     public IEnumerable<int> Slots => IsGlobal ? [0] : Enumerable.Range(1, Math.Max(1, Replicas ?? 1));
 
-    public bool IsHandedOver => Record is { IsHandedOver: true };
+    public bool HasLeftSwarm => Record is { HasLeftSwarm: true };
 
     public IReadOnlyList<NetworkAttachmentDto> Networks =>
         Spec.TaskTemplate?.Networks is [_, ..] networks ? networks : Spec.Networks ?? [];

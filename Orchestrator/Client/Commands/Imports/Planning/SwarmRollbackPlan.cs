@@ -113,7 +113,7 @@ internal sealed class SwarmRollbackPlan
     {
         var ids = Services.SelectMany(step => step.Record.Removed).ToHashSet();
         var names = Services.Select(step => step.Old.Name).ToHashSet();
-        var hosts = Services.Where(step => step.Record.IsHandedOver).SelectMany(step => step.Nodes);
+        var hosts = Services.Where(step => step.Record.HasLeftSwarm).SelectMany(step => step.Nodes);
         return new Leftovers(cluster.Nodes, cluster.Engines, HostOf, _state.AssumedDown.Contains).Of(
             cluster.Tasks.Where(task => ids.Contains(task.ServiceId ?? "")),
             item => item.IsSwarmnet && (ids.Contains(item.ServiceId) || names.Contains(item.ServiceName)),
@@ -138,7 +138,7 @@ internal sealed class SwarmRollbackPlan
     private void AddLinkFindings()
     {
         foreach (var link in UnitLinks.Of(_state))
-            if (link.OtherEnd(Units) is { } other && _state.ServicesOf([other]).Any(item => item.IsHandedOver))
+            if (link.OtherEnd(Units) is { } other && _state.ServicesOf([other]).Any(item => item.HasLeftSwarm))
             {
                 var text = $"it would stay in swarmnet, but {link.Text}: roll them back together";
                 Findings.Add(link.Risk is { } risk
@@ -151,7 +151,7 @@ internal sealed class SwarmRollbackPlan
     {
         var (record, imported) = (service.Record!, _state.New.Service(service.Name));
         record = record with { Removed = [.. record.Removed.Union(Removed.Select(item => item.Id))] };
-        if (record.IsHandedOver || imported is not null)
+        if (record.HasLeftSwarm || imported is not null)
         {
             var slotNodes = service.Slots.Select(slot => DataNodeOf(service, slot, imported)).ToImmutableArray();
             record = record with
@@ -232,14 +232,14 @@ internal sealed class SwarmRollbackPlan
         var ofSlot = active.FindAll(copy => service.IsGlobal || copy.Slots.Contains($"{service.Name}.{slot}"));
         var current = ofSlot.Count > 0 ? ofSlot : active.FindAll(copy => !copy.PerNode);
         // Includes the services that have no task now: scheduled jobs, and services without replicas.
-        var idle = _state.New.Services
+        var writers = _state.New.Services
             .Where(item => item.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
             .Select(item => item.Spec.Name!).ToList();
         foreach (var copy in current)
             if (copy.EngineName != volume)
                 Block(subject, $"its current data on {copy.Node} is in the Docker volume {copy.EngineName}, but Swarm "
                     + $"would mount {volume}: move it to a node that has no old copy");
-            else if (copy.UsedBy.Concat(idle)
+            else if (copy.UsedBy.Concat(writers)
                 .FirstOrDefault(user => Removed.All(item => item.Spec.Name != user.Split('.')[0])) is { } other)
                 Block(subject, $"{other} uses it in swarmnet too: remove that service, or roll it back as well");
         return current.Select(copy => copy.Node);

@@ -21,19 +21,19 @@ internal static class AbsolutePaths
             where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
             select new Use(path, step, mount)).ToList();
         uses.ForEach(KeepCreateOption);
-        var written = uses.FindAll(use => use is { Step.Before: null, Mount.ReadOnly: false });
+        var newWriters = uses.FindAll(use => use is { Step.Before: null, Mount.ReadOnly: false });
         var found = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var added in uses.Where(use => use.Before is null).GroupBy(use => use.Path))
         {
             if (await run.Api.FindPathsAsync([added.Key], ct) is not { OnLocalDisk: true } search)
                 continue;
-            var isBound = written.Exists(use => MountSources.Overlap(use.Path, added.Key));
-            if (isBound)
+            var isPinned = newWriters.Exists(use => MountSources.Overlap(use.Path, added.Key));
+            if (isPinned)
                 found[added.Key] = search.Nodes;
             foreach (var use in added)
             {
-                if (!isBound || use.Step.Before is not null)
-                    WarnOfUnbound(run, use, search);
+                if (!isPinned || use.Step.Before is not null)
+                    WarnOfUnpinned(run, use, search);
                 else if (search is { Nodes.Count: 0, IsComplete: true }) // as Docker Compose does
                     use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
             }
@@ -48,7 +48,7 @@ internal static class AbsolutePaths
             use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
     }
 
-    private static void WarnOfUnbound(Invocation run, Use use, PathNodesDto search)
+    private static void WarnOfUnpinned(Invocation run, Use use, PathNodesDto search)
     {
         var isUneven = search is { Nodes.Count: > 0, EmptyNodes.Count: > 0 };
         var mayDiverge = !use.Mount.ReadOnly && search.Nodes.Count + search.EmptyNodes.Count > 1;

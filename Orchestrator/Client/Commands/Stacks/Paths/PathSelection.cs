@@ -33,7 +33,7 @@ internal static class PathSelection
             select new PathUse(plan.ProjectPaths[mount.Source!], service, container, mount)).ToList();
         var mayMount = (await run.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
         // Needs local files, which the web UI lacks. On a node itself, a new stack uses bind mounts if it may.
-        var uploads = run.Context.PathExists(plan.Folder)
+        var prefersUploads = run.Context.PathExists(plan.Folder)
             && (run.Address.SocketPath is null || !mayMount || deployed.HasUploadsOrVolumes);
         var volumes = deployed.VolumePaths([.. uses.Select(use => use.Name)]);
         var bindMounts = onNodes.Where(path => path.Writable || deployed.HasService(path.Service))
@@ -44,7 +44,7 @@ internal static class PathSelection
         {
             if (volumes.Exists(path => PathNames.Overlap(path, use.Name)))
                 continue;
-            if (!uploads || HasTemplate(use) || (mayMount && IsOnEveryNode(run, use)))
+            if (!prefersUploads || HasTemplate(use) || (mayMount && IsOnEveryNode(run, use)))
                 bindMounts.Add(use.Name);
             else if (!use.Mount.ReadOnly && deployed.Bindings.RemovedWriters.Contains(use.Service.Spec.Name)
                 && !PathUploads.IsConfiguration(plan, [use], LocalTree.Read(run.Context, use.Source, [])))

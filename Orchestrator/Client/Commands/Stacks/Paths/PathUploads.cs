@@ -190,7 +190,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var secret = PathNames.ObjectOf(plan.Name, name);
         var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, location) : null;
         var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
-        Describe(root, mounts, mayHaveData, isUploaded: earlier is not null);
+        AddNote(root, mounts, mayHaveData, isUploaded: earlier is not null);
         // The earlier upload stays if a read-only path is missing here, or if a volume's path has no local files.
         var keepsUpload = root.Volume is null ? tree is { Root: null, Problem: null } : !tree.HasFiles;
         if ((earlier is not null && keepsUpload) || (root.Volume is not null && tree.IsEmpty))
@@ -235,7 +235,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
                 + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
     }
 
-    private void Describe(PathRoot root, List<PathMount> mounts, bool mayHaveData, bool isUploaded)
+    private void AddNote(PathRoot root, List<PathMount> mounts, bool mayHaveData, bool isUploaded)
     {
         var (name, tree) = (root.Name, root.Tree);
         if (mayHaveData)

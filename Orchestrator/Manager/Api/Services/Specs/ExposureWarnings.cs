@@ -30,7 +30,7 @@ internal static class ExposureWarnings
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
         var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
-        foreach (var scope in scopes.Where(scope => IsLost(scope) && Served(spec, scope).Any(IsLost)))
+        foreach (var scope in scopes.Where(scope => IsLost(scope) && ServedPaths(spec, scope).Any(IsLost)))
         {
             var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
             var kept = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
@@ -50,7 +50,8 @@ internal static class ExposureWarnings
         ScopedOptions.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
 
     /// <summary>For each domain, the shortest path within the scope that it serves.</summary>
-    private static IEnumerable<(string Host, string Path)> Served(ServiceSpec spec, (string Host, string Path) scope) =>
+    private static IEnumerable<(string Host, string Path)> ServedPaths(
+        ServiceSpec spec, (string Host, string Path) scope) =>
         from route in GatewayOptions.Domains.Of(spec)
         where scope.Host.Length == 0 || scope.Host == route.Host
         where ScopedOptions.IsUnder(route.Path, scope.Path) || ScopedOptions.IsUnder(scope.Path, route.Path)

@@ -12,7 +12,7 @@ internal static class PathDiagnosis
 
     public static IEnumerable<Finding> Of(StateSnapshot state) => (
         from bound in BoundTo(state, id => VolumeFailover.IsLost(state.Node(id)))
-        where IsPinned(state, bound.Service)
+        where NeverFailsOver(state, bound.Service)
         select new Finding(Severity.Warn, "volumes", $"{bound.Location}, which is unavailable",
             $"service {PathHomes.KeyOf(bound.Service.Spec)} runs only on that node",
             $"make the node available again; or {bound.Location.Advice()}")).Take(MaxFindings);
@@ -21,12 +21,12 @@ internal static class PathDiagnosis
     public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node) => (
         from bound in BoundTo(state, id => id == node)
         select $"{bound.Location}, and bind mounts do not move. Service {PathHomes.KeyOf(bound.Service.Spec)} "
-            + (IsPinned(state, bound.Service)
+            + (NeverFailsOver(state, bound.Service)
                 ? $"will wait. To run it elsewhere, {bound.Location.Advice()}"
                 : "will start elsewhere without this data (volume failover)."))
         .Concat(UnboundPaths.WarningsFor(state, state.Node(node)!));
 
-    private static bool IsPinned(StateSnapshot state, Service service) =>
+    private static bool NeverFailsOver(StateSnapshot state, Service service) =>
         VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never;
 
     private static IEnumerable<(Service Service, PathLocation Location)> BoundTo(

@@ -44,10 +44,10 @@ internal sealed class PathEndpoints(ApiContext context)
             AcceptsUploads = state.Level >= Formats.DataSafety,
             RemovedWriters =
             [
-                .. from row in state.Placements.Values
-                   where row.Namespace == manager.Namespace && row is { Home: null, Nodes.IsEmpty: false }
-                   where state.ServiceNamed(row.DisplayName) is null
-                   select row.DisplayName,
+                .. from record in state.Placements.Values
+                   where record.Namespace == manager.Namespace && record is { Home: null, Nodes.IsEmpty: false }
+                   where state.ServiceNamed(record.DisplayName) is null
+                   select record.DisplayName,
             ],
         };
         return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
@@ -59,7 +59,7 @@ internal sealed class PathEndpoints(ApiContext context)
         var state = context.RequireManager(http).State;
         var node = Lookups.Node(state, http.RouteText("id")).Id;
         return RespondAsync(
-            http, state.Placements.Values.Where(row => row.Home?.NodeId == node),
+            http, state.Placements.Values.Where(record => record.Home?.NodeId == node),
             [.. PathDiagnosis.WarningsFor(state, node)]);
     }
 
@@ -99,33 +99,33 @@ internal sealed class PathEndpoints(ApiContext context)
             throw ApiException.Bad($"path '{path}' is not absolute: give the source of a bind mount");
         if (node.Length == 0 && http.Request.Query.ContainsKey("node"))
             throw ApiException.Bad("node is empty: give the name or id of a node");
-        List<PlacementRecord> rows = [];
+        List<PlacementRecord> records = [];
         await manager.CommitAsync(state =>
         {
             var now = manager.Time.GetUtcNow();
             var reset = new PathReset(state, manager.Namespace, path, now);
-            rows = node.Length == 0 ? reset.Unbind() : reset.BindTo(Lookups.Node(state, node));
-            return PlacementRecords.Changes(state, rows, now);
+            records = node.Length == 0 ? reset.Unbind() : reset.BindTo(Lookups.Node(state, node));
+            return PlacementRecords.Changes(state, records, now);
         }, http.RequestAborted);
-        await RespondAsync(http, rows, []);
+        await RespondAsync(http, records, []);
     }
 
     /// <summary>The request's services (the users of the paths), each with the listed paths that it mounts.</summary>
-    private static List<PathUser> UsersOf(PathBindRequestDto request, StateSnapshot state, string ns)
+    private static List<ServicePaths> UsersOf(PathBindRequestDto request, StateSnapshot state, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (source, name) in Wire.Strings(request.Paths))
             names[MountSources.Normalize(source)] = Math.Max(source.Length, name.Length) <= MaxPathLength
                 ? name
                 : throw ApiException.Bad($"Paths: a path is longer than {MaxPathLength} characters");
-        var users = new List<PathUser>();
+        var users = new List<ServicePaths>();
         foreach (var dto in request.Services ?? [])
         {
             // A slash would select the record of another namespace.
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.Read(dto) with { Namespace = ns };
-            var user = new PathUser(spec, PathHomes.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source))
+            var user = new ServicePaths(spec, PathHomes.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source))
                 .Select(path => path with { Name = names[path.Source] }));
             var isNew = state.ServiceNamed(spec.Name) is null;
             users.Add(isNew && request.AbsolutePaths is { } absolute ? user.WithAbsolutePaths(absolute) : user);
@@ -143,23 +143,23 @@ internal sealed class PathEndpoints(ApiContext context)
         return manager;
     }
 
-    private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> rows, IReadOnlyList<string> warnings) =>
+    private Task RespondAsync(HttpContext http, IEnumerable<PlacementRecord> records, IReadOnlyList<string> warnings) =>
         Respond.JsonAsync(
-            http, new BoundPathsDto { Paths = PathsOf(rows), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
+            http, new BoundPathsDto { Paths = PathsOf(records), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
 
-    private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> rows) =>
+    private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> records) =>
     [
-        .. from row in rows
-           from path in row.Home?.Paths ?? []
+        .. from record in records
+           from path in record.Home?.Paths ?? []
            select new BoundPathDto
            {
-               Service = row.DisplayName,
+               Service = record.DisplayName,
                Source = path.Source,
                Name = path.Name,
-               Node = row.Home!.Hostname,
-               Local = row.Home.NodeId == context.Node.Status.NodeId,
+               Node = record.Home!.Hostname,
+               Local = record.Home.NodeId == context.Node.Status.NodeId,
                Writable = path.IsWritable,
-               Confirmed = row.Home.IsConfirmed,
+               Confirmed = record.Home.IsConfirmed,
            },
     ];
 }

@@ -42,7 +42,7 @@ internal static class PathVolumeAdmission
         {
             var target = UploadNames.Target + bind.Target.TrimEnd('/');
             var hidden = old?.Template.AllSecrets().FirstOrDefault(secret => secret.Target == target)?.Name
-                ?? ObjectsOf(stack, bind.Source)
+                ?? CandidateNames(stack, bind.Source)
                     .FirstOrDefault(name => used.Contains(name) || CurrentCopies.Of(state, name).Length > 0);
             if (hidden is not null)
                 throw ApiException.Conflict($"the bind mount of {bind.Source} would hide the files that stack {stack} "
@@ -50,7 +50,7 @@ internal static class PathVolumeAdmission
         }
     }
 
-    private static IEnumerable<string> ObjectsOf(string stack, string source)
+    private static IEnumerable<string> CandidateNames(string stack, string source)
     {
         var suffix = "";
         foreach (var part in source.Split('/', StringSplitOptions.RemoveEmptyEntries).Reverse().Take(MaxDepth))

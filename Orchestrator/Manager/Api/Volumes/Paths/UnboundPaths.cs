@@ -55,13 +55,13 @@ internal static class UnboundPaths
         var spec = service.Spec;
         if (!spec.Template.HasMounts() || PathHomes.Of(state, spec) is not null)
             return null;
-        var user = new PathUser(spec, PathHomes.HostPathsOf(spec).Where(path =>
+        var mounts = new ServicePaths(spec, PathHomes.HostPathsOf(spec).Where(path =>
             path.IsWritable && MountSources.IsData(path.Source)));
-        if (user.Paths.IsEmpty || user.AllowsFailover || user.NeedsSeveralNodes
-            || (!user.Volumes.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
+        if (mounts.Paths.IsEmpty || mounts.AllowsFailover || mounts.NeedsSeveralNodes
+            || (!mounts.Volumes.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
             return null;
         var hasChoice = state.Nodes.Values.Where(node => PlacementFit.Allows(node, spec)).Skip(1).Any();
-        return hasChoice ? user.Paths[0].Source : null;
+        return hasChoice ? mounts.Paths[0].Source : null;
     }
 
     private static Node[] NodesOf(StateSnapshot state, ServiceId id) =>

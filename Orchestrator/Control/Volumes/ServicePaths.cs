@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A service that is being deployed, with the project paths (relative bind mounts) that it mounts.</summary>
-public sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
+public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> paths)
 {
     public ServiceSpec Spec => spec;
 
@@ -39,13 +39,13 @@ public sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
     }
 
     /// <summary>Groups the services that must share a node because of paths, volumes or shared namespaces.</summary>
-    public static IEnumerable<List<PathUser>> Groups(IEnumerable<PathUser> users)
+    public static IEnumerable<List<ServicePaths>> Groups(IEnumerable<ServicePaths> users)
     {
         var remaining = users.ToList();
         while (remaining.Find(user => !user.Paths.IsEmpty) is { } first)
         {
             remaining.Remove(first);
-            List<PathUser> group = [first];
+            List<ServicePaths> group = [first];
             for (var i = 0; i < group.Count; i++)
             {
                 var linked = remaining.ToLookup(group[i].IsLinkedTo);
@@ -57,7 +57,7 @@ public sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
     }
 
     /// <param name="absolute">for each source, the host names of the nodes where it has content</param>
-    public PathUser WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
+    public ServicePaths WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
     {
         var mounted = PathHomes.HostPathsOf(spec)
             .Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes).ToList();
@@ -71,8 +71,8 @@ public sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
 
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
 
-    private bool IsLinkedTo(PathUser other) => other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any()
+    private bool IsLinkedTo(ServicePaths other) => other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any()
         || DependsOn(other) || other.DependsOn(this);
 
-    private bool DependsOn(PathUser other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);
+    private bool DependsOn(ServicePaths other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);
 }
