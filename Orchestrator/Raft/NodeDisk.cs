@@ -20,7 +20,7 @@ internal sealed partial class NodeDisk(
     private readonly DiskQueue _log = new();
     private readonly DiskQueue _snapshots = new();
     private readonly DiskQueue _chunks = new();
-    private readonly ConcurrentQueue<Completion> _completions = new();
+    private readonly ConcurrentQueue<CompletedWork> _completions = new();
     private readonly Queue<Action> _waitingChunks = [];
     private readonly List<Task> _inFlight = [];
     private bool _isReadingChunk;
@@ -154,7 +154,7 @@ internal sealed partial class NodeDisk(
         _inFlight.Add(queue.RunAsync(() =>
         {
             work.RunSynchronously(TaskScheduler.Default);
-            _completions.Enqueue(new Completion(work, onDone));
+            _completions.Enqueue(new CompletedWork(work, onDone));
             wake();
         }));
     }
@@ -162,7 +162,7 @@ internal sealed partial class NodeDisk(
     [LoggerMessage(LogLevel.Error, "cannot read the snapshot that another manager is waiting for")]
     private partial void LogUnreadable(Exception e);
 
-    private readonly record struct Completion(Task Work, Action Callback);
+    private readonly record struct CompletedWork(Task Work, Action Callback);
 }
 
 /// <summary>A snapshot from the leader that has replaced the log.</summary>

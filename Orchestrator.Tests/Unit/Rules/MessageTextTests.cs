@@ -45,7 +45,7 @@ public sealed class MessageTextTests
     [TestCase("""_ = task.Status.Err?.StartsWith("restarting") == true;""", ExpectedResult = true)]
     [TestCase("""_ = run.Warning!.Contains(text);""", ExpectedResult = true)]
     [TestCase("""var text = status.Error; _ = text.StartsWith(prefix);""", ExpectedResult = true)]
-    [TestCase("""_ = status.Message != Revisions.AskedFor;""", ExpectedResult = true)]
+    [TestCase("""_ = status.Message != Revisions.RollbackRequested;""", ExpectedResult = true)]
     [TestCase("""_ = error == $"sidecar {name} is starting";""", ExpectedResult = true)]
     [TestCase("""_ = task is { Status.Message: Held };""", ExpectedResult = true)]
     [TestCase("""_ = eviction.Reason is "deleted" or "drained";""", ExpectedResult = true)]

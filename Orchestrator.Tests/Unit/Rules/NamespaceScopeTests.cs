@@ -10,7 +10,7 @@ public sealed class NamespaceScopeTests
     [
         "Access/", "Audit/", "Recovery/", "Containers/", "Engines/", "Http/", "Info/", "Metrics/", "Nodes/", "Oidc/",
         "Quotas/", "Queues/", "Clustering/", "WebUi/", "ApiContext.cs", "ManagerContext.cs", "Common/ClusterLevel.cs",
-        "Common/Proposing.cs",
+        "Common/Proposals.cs",
     ];
 
     private static readonly Dictionary<string, string> Reviewed = new()

@@ -120,7 +120,7 @@ internal sealed class NodeHolds
     }
 
     private IEnumerable<Occupant> JobsOn(Candidate node) =>
-        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Task.Run != 0);
+        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);
 
     /// <summary>The largest missing part of a resource that the task reserves.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)

@@ -80,18 +80,18 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     /// <returns>null if one of them must stay</returns>
     private Occupant[]? WithSharers(Occupant target, ImmutableArray<Occupant> occupants)
     {
-        if (target.IsLeaving || target.Task.Eviction is not null || target.Task.Grant is { Shared.IsEmpty: false })
+        if (target.IsLeaving || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
             return null;
-        var sharers = SharedTasks.AllSharersOf(target.Task, state);
+        var sharers = SharedTasks.AllSharersOf(target.Holder, state);
         Occupant[] unit = sharers.Count == 0
             ? [target]
-            : [target, .. occupants.Where(peer => !peer.IsLeaving && sharers.Any(task => task.Id == peer.Task.Id))];
+            : [target, .. occupants.Where(peer => !peer.IsLeaving && sharers.Any(task => task.Id == peer.Holder.Id))];
         return unit.Any(IsBoundToNode) ? null : unit;
     }
 
     /// <summary>The task's replacement could not run elsewhere, or only without its data.</summary>
     private bool IsBoundToNode(Occupant occupant) =>
-        occupant.Task.PinnedNode is not null || LocalData.Has(state, occupant.Task);
+        occupant.Holder.PinnedNode is not null || LocalData.Has(state, occupant.Holder);
 
     /// <summary>The unit frees a resource that the claimant still lacks.</summary>
     private static bool Helps(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)
@@ -124,7 +124,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
 
     /// <summary>A sharer of two tasks is in both units.</summary>
     private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> units) =>
-        units.SelectMany(unit => unit).DistinctBy(victim => victim.Task.Id);
+        units.SelectMany(unit => unit).DistinctBy(victim => victim.Holder.Id);
 
     private QueueShare QueueOf(Occupant occupant) => shares.Of(occupant.Spec.Namespace);
 }
