@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Groups the runs (backups or restores) of sibling volumes, which the same tasks use. They start and end together,
-/// and their snapshots form a set, in which the other volumes are a snapshot's partners. Pure.
+/// Consistency groups: the backups or restores (runs) of volumes that the same tasks use (siblings) start and end
+/// together. Each snapshot lists the other volumes of its group as its partners. Pure.
 /// </summary>
 public static class RunGroups
 {
@@ -25,8 +25,10 @@ public static class RunGroups
     public static string ErrorOf(BackupRun entry, string error) =>
         entry.Group.Length == 0 ? error : $"volume {entry.Volume}: {error}";
 
-    /// <summary>A backup without this volume would become the default of a restore, and hide the whole sets.</summary>
-    /// <returns>a sibling that has been saved in a set, but has no copy beside the others now; or null</returns>
+    /// <summary>
+    /// Finds a volume that earlier backups of this group included, and that these runs lack. A restore takes the newest
+    /// snapshot, so an incomplete backup would hide the complete ones.
+    /// </summary>
     public static string? MissingFrom(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
         if (runs[0].IsRestore || SnapshotNames.KindOf(runs[0]) != SnapshotNames.Stop)
@@ -34,12 +36,14 @@ public static class RunGroups
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
         var names = Array.ConvertAll(runs, entry => entry.Volume);
         var siblings = new VolumeSiblings(state, ns);
-        // The runs do not suffice: a restored cluster state lacks the later ones.
+        // Partners come from the repository, because a restored cluster state lacks the later runs.
         var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
             .ToArray();
-        var ofRemovedService = partners.Where(name => !names.Append(name).SelectMany(siblings.ServicesOf).Any());
+        var ofRemovedService = names.Any(IsMounted) ? [] : partners.Where(name => !IsMounted(name));
         return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)
             .FirstOrDefault(name => CanJoin(name) && WasInSet(name));
+
+        bool IsMounted(string name) => siblings.ServicesOf(name).Any();
 
         bool CanJoin(string name) => catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
             && BackupCatalog.ActiveCopies(state, ns, name).Length <= 1;

@@ -22,13 +22,13 @@ public static class TemplateIdentity
         Canonical(WithoutPolicies(source with { Template = source.Template with { ForceUpdate = 0 } })));
 
     /// <summary>
-    /// The oldest stored revision whose tasks are equivalent to the spec's, or null. Taking the oldest gives all
-    /// equivalent tasks the same revision number.
+    /// The oldest stored revision with the same <see cref="Canonical"/> form, or null. Taking the oldest gives all
+    /// identical tasks the same revision number.
     /// </summary>
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var wanted = Canonical(spec);
-        // Removing the last domain leaves the tasks on the ingress network until another change replaces them.
+        // A service whose last --domain is removed keeps its tasks, which stay on the ingress network.
         if (state.Service(service) is { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
             && state.Revision(service, stored.TemplateRevision) is { } current
             && GatewayOptions.ChangesNetworks(current.Spec)
@@ -62,7 +62,7 @@ public static class TemplateIdentity
     /// <summary>Whether changing the label replaces the service's tasks.</summary>
     public static bool IsTaskLabel(string label) => ServiceOptions.Find(label) is { ReplacesTasks: true };
 
-    /// <summary>Equivalent specs give equal bytes.</summary>
+    /// <summary>The normalized template, endpoint and task labels, as bytes that can be compared.</summary>
     public static byte[] Canonical(ServiceSpec spec) => RecordSerializer.Serialize(new ServiceSpec
     {
         Name = "",

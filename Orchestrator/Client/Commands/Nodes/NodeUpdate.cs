@@ -1,5 +1,4 @@
 using Orchestrator.Client.Commands.Services;
-using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.Nodes;
 

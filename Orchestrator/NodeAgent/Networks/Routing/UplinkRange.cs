@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>One family's addresses on the veth pair between a host and its router, the overlay's namespace.</summary>
 /// <param name="Block">contains all of them</param>
-/// <param name="Entries">router addresses that each represent one specific address of the host</param>
+/// <param name="Entries">DNAT targets in the router: one for each host address on which a port is published</param>
 internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Router, IPNetwork Entries)
 {
     internal const string FallbackRouter4 = "192.88.99.130";
@@ -29,7 +29,7 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
     internal bool IsIpv6 => Host.AddressFamily == AddressFamily.InterNetworkV6;
 
     /// <summary>
-    /// The source of the host's own connections to the gateway, if they come from an address that the gateway trusts.
+    /// The SNAT address of the host's own connections to the HTTP proxy, if their source is a trusted proxy.
     /// <see cref="Host"/> is unsuitable: tasks and containers also have that source when they dial their host.
     /// </summary>
     internal IPAddress TrustedSource => Translate(IPAddress.Parse(IsIpv6 ? "fd77::4" : "169.254.77.4"));

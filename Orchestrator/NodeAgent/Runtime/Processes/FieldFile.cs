@@ -33,8 +33,14 @@ internal sealed class FieldFile
 
     internal long Number(string name) => long.TryParse(Text(name), out var number) ? number : 0;
 
-    internal ImmutableArray<string> All(string name) =>
-        _fields.Where(entry => entry.Key == name).Select(entry => entry.Value).ToImmutableArray();
+    internal ImmutableArray<string> All(string name)
+    {
+        var values = ImmutableArray.CreateBuilder<string>();
+        foreach (var field in _fields)
+            if (field.Key == name)
+                values.Add(field.Value);
+        return values.ToImmutable();
+    }
 
     /// <summary>Writes atomically, readable by the owner only: the environment may hold secrets.</summary>
     internal void Save(string path) => DurableFile.Replace(path, ToBytes());
