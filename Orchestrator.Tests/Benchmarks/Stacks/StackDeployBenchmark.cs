@@ -49,8 +49,12 @@ internal sealed class StackDeployBenchmark
                 program, "-H", $"unix://{daemon.Socket}", "stack", "deploy", "-d", "--resolve-image", "never", "-c", path, "bench");
             result.Succeeded();
             times.Add(result.Took.TotalSeconds);
+            // The leader continues a detached deployment, which would count against the next step.
+            await Eventually.Get(
+                "all services", async () => (await daemon.Api.ReadAsync("/services")).AsArray().Count(
+                    service => (string?)service!["Spec"]!["TaskTemplate"]!["ContainerSpec"]!["Image"] == $"app:{step.Version}"),
+                count => count == Services);
         }
-        Assert.That((await daemon.Api.ReadAsync("/services")).AsArray(), Has.Count.EqualTo(Services));
         return times;
     }
 

@@ -46,6 +46,15 @@ public sealed class MetricsEndpointTests
     }
 
     [Test]
+    public async Task The_tasks_of_a_removed_service_count_until_they_are_deleted()
+    {
+        var web = await host.CreateServiceAsync("web");
+        await host.AddTaskAsync(web, 1, TaskState.Running, FakeNode.Id.Value);
+        await host.ApplyAsync(Change.Delete(host.Store.Current.ServiceNamed("web")!));
+        Assert.That(await LinesAsync(), Does.Contain("""swarm_manager_tasks_total{state="running"} 1"""));
+    }
+
+    [Test]
     public async Task A_state_change_shows_in_the_next_scrape()
     {
         Assert.That(await LinesAsync(), Does.Contain("swarm_manager_services_total 0"));

@@ -13,9 +13,11 @@ internal static class StateGauges
 
     public static void AddTo(Meter meter, ApiContext context)
     {
+        var services = new ServiceCounts();
         // The names match Docker's, including the _total suffix although these are gauges.
         Add("swarm_manager_nodes", "The number of nodes", Nodes);
-        Add("swarm_manager_tasks_total", "The number of tasks in the cluster object store", Tasks);
+        Add("swarm_manager_tasks_total", "The number of tasks in the cluster object store",
+            state => Tasks(state, services.Of(state)));
         Count("swarm_manager_services_total", "The number of services in the cluster object store",
             state => state.Services.Count);
         Count("swarm_manager_networks_total", "The number of networks in the cluster object store",
@@ -26,7 +28,6 @@ internal static class StateGauges
             state => state.Configs.Count);
 
         Add("swarmnet_node_ready", "Whether the managers receive the node's heartbeats", NodesByName);
-        var services = new ServiceCounts();
         Add("swarmnet_service_tasks", "Tasks of the service by state, including finished tasks in the history",
             state => services.Of(state).SelectMany(TasksByState));
         Add("swarmnet_service_wanted_tasks", "Desired number of tasks of the service; not reported for jobs",
@@ -78,9 +79,13 @@ internal static class StateGauges
             new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Name())));
     }
 
-    private static IEnumerable<Measurement<long>> Tasks(StateSnapshot state)
+    private static IEnumerable<Measurement<long>> Tasks(StateSnapshot state, ImmutableArray<ServiceCount> services)
     {
-        var counts = state.Tasks.Values.CountBy(task => task.Status.State).ToDictionary();
+        var counts = services.SelectMany(service => service.ByState)
+            .AggregateBy(count => count.Key, 0, (sum, count) => sum + count.Value).ToDictionary();
+        // Only the tasks of removed services make it necessary to read all tasks again.
+        if (counts.Values.Sum() != state.Tasks.Count)
+            counts = state.Tasks.Values.CountBy(task => task.Status.State).ToDictionary();
         return Enum.GetValues<TaskState>().Select(value =>
             new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Name())));
     }
