@@ -276,7 +276,7 @@ internal static class ServiceWrites
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }
 
-    private static IEnumerable<Change> UpdateChanges(
+    private static Change[] UpdateChanges(
         StateSnapshot state, Service old, Service next, UpdateState phase, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
@@ -284,8 +284,8 @@ internal static class ServiceWrites
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckCycles(next, state);
-        return Revisions.Next(state, old, Allocate(state, next, now, out var more), phase, message, now, isDeployment)
-            .Concat(more);
+        var allocated = Allocate(state, next, now, out var more);
+        return [.. Revisions.Next(state, old, allocated, phase, message, now, isDeployment), .. more];
     }
 
     private static ServiceRevision StoredRevision(StateSnapshot state, Service service, ulong number) =>
