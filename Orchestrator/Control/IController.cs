@@ -9,8 +9,7 @@ public interface IController
     string Name { get; }
 
     /// <summary>
-    /// <see cref="KeysOf"/> receives only the keys of these tables. It is called when one of them or the state's level
-    /// changes.
+    /// <see cref="KeysOf"/> receives only these tables' keys. It is called when they or the format version change.
     /// </summary>
     TableSet Watches { get; }
 

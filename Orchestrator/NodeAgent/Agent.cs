@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Clustering;
 using Orchestrator.NodeAgent.Engines;
 using Orchestrator.NodeAgent.Images;
 using Orchestrator.NodeAgent.Networks;
-using Orchestrator.NodeAgent.Networks.Guests;
+using Orchestrator.NodeAgent.Networks.Standalone;
 using Orchestrator.NodeAgent.Plugins;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Sessions;
@@ -42,7 +42,7 @@ public sealed partial class Agent : IDisposable
     private readonly CertificateRenewal _renewal;
     private readonly TrustReconciler _trust;
     private readonly EngineNetworkReconciler _engineNetworks;
-    private readonly GuestLoops _guests; // standalone containers on cluster networks
+    private readonly StandaloneLoops _standalone; // standalone containers on cluster networks
     private readonly VolumeAgent _volumes;
     private readonly ImageAgent _images;
     private readonly ImageGuard _imageGuard; // protects needed images that are in no registry from a prune
@@ -75,7 +75,7 @@ public sealed partial class Agent : IDisposable
         {
             CloneCheck = _status.CloneCheck,
         };
-        _calls.Seeds.Tasks = runners.Records; // seeds are uploaded files that are written into volumes
+        _calls.Populator.Tasks = runners.Records;
         _volumes = new VolumeAgent(context, _monitor);
         _meter = new TaskMeter(context, runners);
         _logSinks = LogSink.Loops(context, runners.Records);
@@ -99,11 +99,11 @@ public sealed partial class Agent : IDisposable
             context, () => new AgentState { Tasks = runners.Records(), Session = _roster.Settings });
         var networks = new KnownNetworks();
         _engineNetworks = new EngineNetworkReconciler(context, networks);
-        _guests = new GuestLoops(context, _roster, networks);
+        _standalone = new StandaloneLoops(context, _roster, networks);
         networks.Changed = areNetworksChanged =>
         {
             _engineNetworks.RequestSync(isUrgent: areNetworksChanged);
-            _guests.OnNetworksChanged();
+            _standalone.OnNetworksChanged();
         };
         var lease = new ManagerLease(
             Path.Combine(context.Options.DataDirectory, ManagerLease.FileName), context.Uptime,
@@ -157,7 +157,7 @@ public sealed partial class Agent : IDisposable
         [
             _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
-            .. _guests.Start(stop.Token), _fence.RunAsync(stop.Token),
+            .. _standalone.Start(stop.Token), _fence.RunAsync(stop.Token),
             _trust.ReconcileAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.StoreIdentitiesAsync(stop.Token),
@@ -255,7 +255,7 @@ public sealed partial class Agent : IDisposable
     private void Recover()
     {
         _worker.Recover();
-        _guests.EngineRecovered();
+        _standalone.EngineRecovered();
         _engineNetworks.RequestSync(isUrgent: true);
     }
 

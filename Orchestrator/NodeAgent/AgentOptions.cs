@@ -56,7 +56,7 @@ public sealed record AgentOptions
     /// <summary>
     /// The socket on which the network helper requests addresses for standalone containers; empty disables that.
     /// </summary>
-    public string GuestSocket { get; init; } = "";
+    public string AttachSocket { get; init; } = "";
 
     /// <summary>The maximum concurrent runtime calls of one kind.</summary>
     public int Parallelism { get; init; } = 16;

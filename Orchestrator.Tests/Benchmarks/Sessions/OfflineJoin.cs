@@ -37,7 +37,7 @@ internal static class OfflineJoin
             await log.ReadyAsync(ct);
             foreach (var part in rows.Chunk(SimulatedNodes.RowsAtOnce))
             {
-                var applied = await new LevelGuard(store, log).ProposeAsync(Transaction.Of([.. part.Select(Change.Create)]), ct);
+                var applied = await new FormatGuard(store, log).ProposeAsync(Transaction.Of([.. part.Select(Change.Create)]), ct);
                 Assert.That(applied.Refusal, Is.Null);
             }
             return store.Current.Cluster!;

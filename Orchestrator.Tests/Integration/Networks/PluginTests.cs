@@ -37,7 +37,7 @@ public sealed class PluginTests : IAsyncDisposable
         _work = new HelperWork(log);
         var calls = new PluginCalls(
             _connector, new HelperFile<DnsTable>(Path.Combine(_directory, "names"), new(), DnsTable.Read, log),
-            new PluginGuests(Path.Combine(_directory, "attach.sock"), _work, _clock),
+            new AttachSocketClient(Path.Combine(_directory, "attach.sock"), _work, _clock),
             new ContainerResolvers(
                 _lab.Programs, new ClientNamespaces(Path.Combine(_directory, "names")), _work, _clock),
             log);
@@ -147,7 +147,7 @@ public sealed class PluginTests : IAsyncDisposable
     public async Task A_container_that_is_no_task_gets_an_address_from_the_daemon()
     {
         var requests = new List<string>();
-        using var daemon = Daemon(requests, new GuestAnswer(Attach.Replace("10.0.1.5", "10.0.1.8")));
+        using var daemon = Daemon(requests, new AttachSocketResponse(Attach.Replace("10.0.1.5", "10.0.1.8")));
         Assert.That(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null)), Is.EqualTo(
             """{"Interface":{"Address":"10.0.1.8/32","MacAddress":"02:42:0a:00:01:08"}}"""));
         await CallAsync("/NetworkDriver.DeleteEndpoint", Named());
@@ -161,7 +161,7 @@ public sealed class PluginTests : IAsyncDisposable
     [Test]
     public async Task Joining_a_non_attachable_network_fails_with_the_reason()
     {
-        using var daemon = Daemon([], new GuestAnswer(Error: GuestAnswer.NotAttachable));
+        using var daemon = Daemon([], new AttachSocketResponse(Error: AttachSocketResponse.NotAttachable));
         Assert.That(ErrorOf(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null))),
             Is.EqualTo("swarmnet: only service tasks can join this network; "
                 + "create the network with --attachable to allow other containers"));
@@ -239,7 +239,7 @@ public sealed class PluginTests : IAsyncDisposable
     }
 
     /// <summary>A fake daemon that responds to the helper's requests.</summary>
-    private Socket Daemon(List<string> requests, GuestAnswer answer)
+    private Socket Daemon(List<string> requests, AttachSocketResponse answer)
     {
         var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(Path.Combine(_directory, "attach.sock")));
@@ -255,7 +255,7 @@ public sealed class PluginTests : IAsyncDisposable
                 using var reader = new StreamReader(stream);
                 requests.Add((await reader.ReadLineAsync())!);
                 await stream.WriteAsync(
-                    Encoding.UTF8.GetBytes(JsonSerializer.Serialize(answer, GuestJson.Default.GuestAnswer) + "\n"));
+                    Encoding.UTF8.GetBytes(JsonSerializer.Serialize(answer, AttachSocketJson.Default.AttachSocketResponse) + "\n"));
             }
         }
     }

@@ -152,7 +152,7 @@ internal sealed class ControlPlane(int seed = 1)
             Apply(Change.Update(stored with
             {
                 Meta = stored.Meta.Touched(Now),
-                RunningSince = stored.RunningSince ?? (state == TaskState.Running && State.Level >= Formats.Lifecycle ? Now : null),
+                RunningSince = stored.RunningSince ?? (state == TaskState.Running && State.Format >= Formats.Lifecycle ? Now : null),
                 Status = new TaskStatus { State = state, Timestamp = Now + ClockErrorOfNodes, Error = error },
             }));
     }

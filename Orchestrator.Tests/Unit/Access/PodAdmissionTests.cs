@@ -61,7 +61,7 @@ public sealed class PodAdmissionTests
             spec.Container()["Mounts"] = JsonNode.Parse("""[{"Type":"tmpfs","Target":"/tmp"}]""");
         }));
         Assert.That(IsRestricted(), Is.True);
-        Expect(200, await _host.EditAsync(null, "app", spec => Member(spec)["ContainerSpec"]!["Mounts"]![0]!["Source"] = "nfs"));
+        Expect(200, await _host.EditAsync(null, "app", spec => FirstPodContainer(spec)["ContainerSpec"]!["Mounts"]![0]!["Source"] = "nfs"));
         Assert.That(IsRestricted(), Is.False);
 
         bool IsRestricted() => _host.State.ServiceNamed("app")!.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes);
@@ -73,7 +73,7 @@ public sealed class PodAdmissionTests
         await _host.CreateAsync(Spec("app", task: Pod(Sidecar("log"))));
         Expect(200, await _host.PostAsync("/swarmnet/v1/access/update", """{"AllowedRegistries":["registry.test"]}"""));
         Expect(200, await _host.EditAsync(null, "app", Scale));
-        var refusal = await _host.EditAsync(null, "app", spec => Member(spec)["ContainerSpec"]!["Image"] = "side:2");
+        var refusal = await _host.EditAsync(null, "app", spec => FirstPodContainer(spec)["ContainerSpec"]!["Image"] = "side:2");
         Assert.That(Expect(403, refusal).Message, Does.StartWith("image side:2 is not from an allowed registry"));
     }
 

@@ -54,7 +54,7 @@ internal sealed class SlotTemplateCommandTests
         await _shop.SucceedAsync($"volume {command}");
         _shop.Cluster.Plane.Apply([.. BackupPlanner.Decide(State, _shop.Cluster.Plane.Now, _ => false)]);
         var run = State.All(StoredKinds.BackupRuns).Values.Single();
-        Assert.That((run.Volume, run.Member!.Volume), Is.EqualTo((Template, "data-2")));
+        Assert.That((run.Volume, run.Replica!.Volume), Is.EqualTo((Template, "data-2")));
     }
 
     [Test]

@@ -55,27 +55,27 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     /// <summary>Every container of pods, by its id.</summary>
     public ConcurrentDictionary<string, RuntimeTask> PreparedMembers { get; } = new();
 
-    public static string ContainerIdOf(TaskId task, string member = "") => member.Length == 0 ? $"c-{task}" : $"c-{task}.{member}";
+    public static string ContainerIdOf(TaskId task, string nameInPod = "") => nameInPod.Length == 0 ? $"c-{task}" : $"c-{task}.{nameInPod}";
 
     public int CountOf(string call) =>
         _calls.Count(made => made == call || made.StartsWith(call + " ", StringComparison.Ordinal));
 
     /// <summary>Changes a container without a runtime call.</summary>
-    public void Change(TaskId task, Func<ContainerObservation, ContainerObservation> change, string member = "")
+    public void Change(TaskId task, Func<ContainerObservation, ContainerObservation> change, string nameInPod = "")
     {
-        var id = ContainerIdOf(task, member);
+        var id = ContainerIdOf(task, nameInPod);
         _containers[id] = change(_containers[id]);
         Notify(id);
     }
 
-    public void Exit(TaskId task, int? code, string member = "") => Change(
-        task, container => container with { State = ContainerState.Exited, ExitCode = code, Pid = 0 }, member);
+    public void Exit(TaskId task, int? code, string nameInPod = "") => Change(
+        task, container => container with { State = ContainerState.Exited, ExitCode = code, Pid = 0 }, nameInPod);
 
     /// <summary>Simulates an external deletion of the container.</summary>
-    public void Lose(TaskId task, string member = "")
+    public void Lose(TaskId task, string nameInPod = "")
     {
-        _containers.TryRemove(ContainerIdOf(task, member), out _);
-        Notify(ContainerIdOf(task, member));
+        _containers.TryRemove(ContainerIdOf(task, nameInPod), out _);
+        Notify(ContainerIdOf(task, nameInPod));
     }
 
     public void Add(ContainerObservation container) => _containers[container.ContainerId] = container;
@@ -94,16 +94,16 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
 
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
-        var member = task.Pod?.Member ?? "";
-        var id = ContainerIdOf(task.TaskId, member);
+        var nameInPod = task.Pod?.NameInPod ?? "";
+        var id = ContainerIdOf(task.TaskId, nameInPod);
         await CallAsync($"prepare {id["c-".Length..]}", ct);
-        if (member.Length == 0)
+        if (nameInPod.Length == 0)
             Prepared[task.TaskId] = task;
         if (task.Pod is not null)
             PreparedMembers[id] = task;
         if (Notice.Length > 0)
             task.Notify(Notice);
-        _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created) { Member = member });
+        _containers.TryAdd(id, new ContainerObservation(id, task.TaskId, ContainerState.Created) { NameInPod = nameInPod });
         return id;
     }
 

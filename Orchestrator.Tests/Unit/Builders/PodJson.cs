@@ -21,7 +21,7 @@ internal static class PodJson
         """;
 
     /// <summary>The first container of the spec's pod.</summary>
-    public static JsonNode Member(JsonNode spec) => spec["TaskTemplate"]!["Pod"]!["Containers"]![0]!;
+    public static JsonNode FirstPodContainer(JsonNode spec) => spec["TaskTemplate"]!["Pod"]!["Containers"]![0]!;
 
     private static string Of(string kind, string name, string container, string rest) =>
         $$"""{"Name":"{{name}}","Kind":"{{kind}}","ContainerSpec":{"Image":"side:1"{{Comma(container)}} }{{Comma(rest)}} }""";

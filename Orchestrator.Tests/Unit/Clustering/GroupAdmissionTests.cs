@@ -160,7 +160,7 @@ public sealed class GroupAdmissionTests
         {
             Description = new NodeDescription { DaemonVersion = "9.8.7" },
         }));
-        await Eventually.True("the founder alone has the highest level", () => Founder.Store.Current.Level == Transaction.CurrentFormat);
+        await Eventually.True("the founder alone has the highest level", () => Founder.Store.Current.Format == Transaction.CurrentFormat);
         await RefusesAsync(Joiner, Request with { Format = Formats.Lowest }, "install the leader's version (9.8.7)");
         await JoinAsync(Joiner, Request);
     }

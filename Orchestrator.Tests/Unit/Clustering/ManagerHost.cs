@@ -178,11 +178,11 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
                 try
                 {
                     var proposer = new FencedProposer(Node, leadership);
-                    var levels = new LevelLoop(
+                    var formatUpgrade = new FormatUpgradeLoop(
                         Node, Store, proposer, (_, level) => new Transaction { Format = level }, NullLogger.Instance);
                     await Task.WhenAll(
                         new ManagerLoop(Node, Store, proposer, NullLogger.Instance).RunAsync(either.Token),
-                        levels.RunAsync(either.Token));
+                        formatUpgrade.RunAsync(either.Token));
                 }
                 catch (OperationCanceledException) when (leadership.Lost.IsCancellationRequested)
                 {

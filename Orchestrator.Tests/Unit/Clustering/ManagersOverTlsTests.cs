@@ -155,7 +155,7 @@ public sealed class ManagersOverTlsTests
         await StartAsync(3, format: Formats.Lowest);
         foreach (var host in _hosts)
         {
-            Assert.That(_hosts.Select(each => each.Store.Current.Level), Is.All.EqualTo(Formats.Lowest));
+            Assert.That(_hosts.Select(each => each.Store.Current.Format), Is.All.EqualTo(Formats.Lowest));
             var port = host.EndPoint.Port;
             await host.StopAsync();
             host.Format = Formats.Networks;
@@ -164,14 +164,14 @@ public sealed class ManagersOverTlsTests
                 "the others know what it reads", () => string.Join('\n', _hosts.Select(each => string.Join(", ", each.Node.Status.Peers))));
         }
         await Eventually.True("all have the higher level",
-            () => _hosts.TrueForAll(host => host.Store.Current.Level == Formats.Networks));
+            () => _hosts.TrueForAll(host => host.Store.Current.Format == Formats.Networks));
     }
 
     [Test]
     public async Task Proposals_that_an_older_manager_cannot_read_are_rejected()
     {
         await StartAsync(2, format: Formats.Lowest);
-        var guarded = new LevelGuard(Founder.Store, Founder.Node);
+        var guarded = new FormatGuard(Founder.Store, Founder.Node);
         var network = new SwarmNetwork { Id = new NetworkId("n"), Spec = new NetworkSpec { Name = "n" } };
         var refused = await Assert.ThrowsAsync<ProposalException>(
             () => guarded.ProposeAsync(Transaction.Of(Change.Create(network)), default).AsTask());

@@ -112,12 +112,12 @@ public sealed class PortDetectorTests
     }
 
     [Test]
-    public void A_task_on_trial_runs_only_after_it_has_listened_for_the_whole_trial(
+    public void A_task_in_its_min_ready_period_runs_only_after_it_has_listened_for_the_whole_period(
         [Values(ContainerHealth.None, ContainerHealth.Healthy)] ContainerHealth health)
     {
         var wanted = Assignments.Networked() with
         {
-            HttpPorts = [8080], PortDetection = PortDetection.Observed, Trial = TimeSpan.FromSeconds(5),
+            HttpPorts = [8080], PortDetection = PortDetection.Observed, MinReady = TimeSpan.FromSeconds(5),
         };
         var story = new TaskStory(wanted) { Listens = false, OnStart = started => started with { Health = health } };
         story.Run();
@@ -136,19 +136,19 @@ public sealed class PortDetectorTests
     }
 
     [Test]
-    public void With_a_standby_only_a_checked_task_runs_during_its_trial([Values] bool isChecked)
+    public void With_a_fallback_only_a_checked_task_runs_during_its_min_ready_period([Values] bool isChecked)
     {
-        var wanted = Assignments.Networked() with { Trial = TimeSpan.FromSeconds(5), HasStandby = true };
+        var wanted = Assignments.Networked() with { MinReady = TimeSpan.FromSeconds(5), HasFallback = true };
         var health = isChecked ? ContainerHealth.Healthy : ContainerHealth.None;
         var story = new TaskStory(wanted) { OnStart = started => started with { Health = health } };
         story.Run();
         Pass(story, 3);
         Restart(story);
         Pass(story, 1);
-        Assert.That((story.Status.IsServing, story.Status.IsOnTrial), Is.EqualTo((isChecked, isChecked)));
+        Assert.That((story.Status.IsServing, story.Status.AwaitsMinReady), Is.EqualTo((isChecked, isChecked)));
 
         Pass(story, 1);
-        Assert.That((story.Status.IsServing, story.Status.IsOnTrial), Is.EqualTo((true, false)));
+        Assert.That((story.Status.IsServing, story.Status.AwaitsMinReady), Is.EqualTo((true, false)));
     }
 
     private static TaskStory Start(PortDetection mode, uint[] exposed, bool listens = true)

@@ -59,16 +59,16 @@ public sealed class SiteUpdateTests
     }
 
     [Test]
-    public void Only_the_first_task_of_a_version_is_on_trial()
+    public void Only_the_first_task_of_a_version_has_a_min_ready_period()
     {
         Start(2);
-        Assert.That(Assignments().Put.Select(task => task.Trial), Has.All.Null);
+        Assert.That(Assignments().Put.Select(task => task.MinReady), Has.All.Null);
         Update();
-        Assert.That(TrialOf(Newest), Is.EqualTo(Defaults.UpdateMonitor));
+        Assert.That(MinReadyOf(Newest), Is.EqualTo(Defaults.UpdateMonitor));
         _plane.Converge();
         _plane.Advance(TimeSpan.FromSeconds(2));
         _plane.Settle();
-        Assert.That(TrialOf(Newest), Is.EqualTo(TimeSpan.Zero));
+        Assert.That(MinReadyOf(Newest), Is.EqualTo(TimeSpan.Zero));
     }
 
     [Test]
@@ -77,38 +77,38 @@ public sealed class SiteUpdateTests
         Start(replicas);
         var old = Serving();
         Update();
-        Assert.That(Assignments().Put.Single(one => one.TaskId == Newest.Id).HasStandby, Is.True);
+        Assert.That(Assignments().Put.Single(one => one.TaskId == Newest.Id).HasFallback, Is.True);
 
-        StartOnTrial();
-        _plane.Advance(TimeSpan.FromMinutes(1)); // only the node can end the trial
-        StartOnTrial();
+        StartAwaitingMinReady();
+        _plane.Advance(TimeSpan.FromMinutes(1)); // only the node can end the period
+        StartAwaitingMinReady();
 
         // The parallelism is 1, so at most two extra tasks run.
-        Assert.That(OnTrial(), Has.Length.EqualTo(Math.Min(replicas, 2)));
-        Assert.That(Standbys(), Has.Length.EqualTo(Math.Min(replicas, 2)).And.SubsetOf(old));
+        Assert.That(AwaitingMinReady(), Has.Length.EqualTo(Math.Min(replicas, 2)));
+        Assert.That(Fallbacks(), Has.Length.EqualTo(Math.Min(replicas, 2)).And.SubsetOf(old));
         Assert.That(Serving(), Is.EqualTo(old));
 
-        ChangeStatus(OnTrial()[0], status => status with { StoredTrial = TrialKind.None });
+        ChangeStatus(AwaitingMinReady()[0], status => status with { StoredMinReady = MinReadyKind.None });
         Finish();
-        Assert.That((Serving().Length, Serving().Intersect(old).Count(), Standbys().Length), Is.EqualTo((replicas, 0, 0)));
+        Assert.That((Serving().Length, Serving().Intersect(old).Count(), Fallbacks().Length), Is.EqualTo((replicas, 0, 0)));
     }
 
     [Test]
-    public void The_end_of_a_trial_wakes_the_controller()
+    public void The_end_of_a_min_ready_period_wakes_the_controller()
     {
         Start(1);
         Update();
-        StartOnTrial();
-        var (before, id) = (_plane.State, OnTrial().Single());
+        StartAwaitingMinReady();
+        var (before, id) = (_plane.State, AwaitingMinReady().Single());
 
-        ChangeStatus(id, status => status with { StoredTrial = TrialKind.None });
+        ChangeStatus(id, status => status with { StoredMinReady = MinReadyKind.None });
 
         var change = new StateChange(_plane.State, [new ChangedKey(Table.Tasks, id.Value)]);
         Assert.That(new ServiceController().KeysOf(change, before), Does.Contain(_id.Value));
     }
 
     [Test]
-    public void Versions_that_fail_during_their_trial_stop_no_task(
+    public void Versions_that_fail_during_their_min_ready_period_stop_no_task(
         [Values(1, 2, 5)] int replicas, [Values] FailureAction action, [Values("crash", "unready", "superseded")] string end)
     {
         Start(replicas, spec => spec with { Update = new UpdatePolicy { FailureAction = action } });
@@ -117,15 +117,15 @@ public sealed class SiteUpdateTests
         for (var version = 0; version < 3; version++)
         {
             Update();
-            StartOnTrial();
+            StartAwaitingMinReady();
             _plane.Advance(2 * Defaults.UpdateMonitor); // the report is late
-            var failing = OnTrial();
+            var failing = AwaitingMinReady();
             Assert.That(failing, Is.Not.Empty);
             if (end == "crash")
                 ChangeStatus(failing[0], _ => new TaskStatus { State = TaskState.Failed, Error = "exit 1" });
             foreach (var id in end == "unready" ? failing : [])
                 ChangeStatus(id, status => status with { Error = "not ready" });
-            StartOnTrial();
+            StartAwaitingMinReady();
 
             Assert.That(Serving(), Is.EqualTo(old));
             if (end == "crash" && action != FailureAction.Continue)
@@ -134,18 +134,18 @@ public sealed class SiteUpdateTests
     }
 
     [Test]
-    public void A_slot_without_room_for_a_standby_delays_the_next_until_the_trial_ends()
+    public void A_slot_without_room_for_a_fallback_delays_the_next_until_the_min_ready_period_ends()
     {
         Start(2, spec => spec with { Template = spec.Template with { Placement = new() { MaxReplicasPerNode = 2 } } });
         Update();
 
-        StartOnTrial();
+        StartAwaitingMinReady();
 
-        Assert.That((Serving().Length, OnTrial().Length), Is.EqualTo((1, 1)));
+        Assert.That((Serving().Length, AwaitingMinReady().Length), Is.EqualTo((1, 1)));
     }
 
     [Test]
-    public void A_corrected_port_reaches_the_task_on_trial()
+    public void A_corrected_port_reaches_the_task_in_its_min_ready_period()
     {
         Start(1);
         Update();
@@ -197,7 +197,7 @@ public sealed class SiteUpdateTests
     [TestCase(4, true, false)]
     [TestCase(5, false, false)]
     [TestCase(5, true, true)]
-    public void The_leader_runs_the_trial_for_an_older_node(int seconds, bool listens, bool serves)
+    public void The_leader_runs_the_min_ready_period_for_an_older_node(int seconds, bool listens, bool serves)
     {
         Start(1);
         _plane.ChangeNode("one", node => node with
@@ -299,8 +299,8 @@ public sealed class SiteUpdateTests
         _plane.Settle();
     }
 
-    /// <summary>Acts as an agent whose new tasks become healthy, and never end their trial.</summary>
-    private void StartOnTrial()
+    /// <summary>Acts as an agent whose new tasks become healthy, and never end their min-ready period.</summary>
+    private void StartAwaitingMinReady()
     {
         for (var step = 0; step < 10; step++)
         {
@@ -309,7 +309,7 @@ public sealed class SiteUpdateTests
                 if (task.Desired > TaskState.Complete && !task.Status.State.IsTerminal())
                     _plane.Report(task, TaskState.Shutdown);
                 else if (task is { Desired: TaskState.Running, Status.State: < TaskState.Running })
-                    ChangeStatus(task.Id, status => status with { State = TaskState.Running, StoredTrial = TrialKind.Standby });
+                    ChangeStatus(task.Id, status => status with { State = TaskState.Running, StoredMinReady = MinReadyKind.WithFallback });
         }
     }
 
@@ -345,12 +345,12 @@ public sealed class SiteUpdateTests
 
     private TaskId[] Serving() => [.. Routes().Tasks.Values.Where(task => task.Serves).Select(task => task.Id)];
 
-    private TaskId[] OnTrial() => [.. Routes().Tasks.Values.Where(task => task.IsOnTrial).Select(task => task.Id)];
+    private TaskId[] AwaitingMinReady() => [.. Routes().Tasks.Values.Where(task => task.AwaitsMinReady).Select(task => task.Id)];
 
-    private TaskId[] Standbys() => [.. Routes().Tasks.Values.Where(task => task.IsStandby).Select(task => task.Id)];
+    private TaskId[] Fallbacks() => [.. Routes().Tasks.Values.Where(task => task.IsFallback).Select(task => task.Id)];
 
     private AssignmentDelta Assignments(AssignmentView? view = null) =>
         AssignmentDiff.Between(view ?? AssignmentView.Empty, _plane.State, Node, _ => false);
 
-    private TimeSpan? TrialOf(ServiceTask task) => Assignments().Put.Single(one => one.TaskId == task.Id).Trial;
+    private TimeSpan? MinReadyOf(ServiceTask task) => Assignments().Put.Single(one => one.TaskId == task.Id).MinReady;
 }

@@ -15,7 +15,7 @@ internal sealed class StoredLabelTests
     public async Task StartAsync()
     {
         _host = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await RaiseLevelAsync(Formats.Gateway - 1);
+        await RaiseFormatAsync(Formats.Gateway - 1);
         await _host.ApplyAsync(Change.Create(new SwarmNetwork
         {
             Id = new NetworkId("ingressid"), Number = 1, Subnet = "10.0.0.0/24", Gateway = "10.0.0.1",
@@ -47,7 +47,7 @@ internal sealed class StoredLabelTests
     {
         await StoreAsync("other", "domain=taken.test");
         await StoreAsync("shop", label);
-        await RaiseLevelAsync(Formats.Gateway);
+        await RaiseFormatAsync(Formats.Gateway);
         Assert.That((await RunAsync("explain service shop")).Out, Does.Contain($"service shop: {finding}"));
     }
 
@@ -56,7 +56,7 @@ internal sealed class StoredLabelTests
     {
         var service = await StoreAsync("shop", "domain=a.test=80");
         await _host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value);
-        await RaiseLevelAsync(Formats.Gateway);
+        await RaiseFormatAsync(Formats.Gateway);
         Assert.That((await RunAsync("explain service shop")).Out, Does.Contain("swarmnet service update --force shop"));
         Assert.That((await RunAsync("service update -d --force shop")).ExitCode, Is.Zero);
         Assert.That(_host.State.Service(service.Id)!.VirtualAddresses.Single().Network, Is.EqualTo(_host.State.IngressNetwork!.Id));
@@ -71,7 +71,7 @@ internal sealed class StoredLabelTests
         Assert.That((policy.BasicAuth, policy.AllowedClients.Single()), Is.EqualTo(("", "0.0.0.0/32")));
     }
 
-    private async Task RaiseLevelAsync(int format) =>
+    private async Task RaiseFormatAsync(int format) =>
         await _host.Proposer.ProposeAsync(new Transaction { Format = format }, CancellationToken.None);
 
     private async Task<Service> StoreAsync(string name, params string[] labels)

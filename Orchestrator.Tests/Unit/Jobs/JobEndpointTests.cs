@@ -19,7 +19,7 @@ public sealed class JobEndpointTests
     public async Task StartAsync()
     {
         _host = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
-        await RaiseLevelAsync(Formats.Secrets);
+        await RaiseFormatAsync(Formats.Secrets);
     }
 
     [TearDown]
@@ -34,7 +34,7 @@ public sealed class JobEndpointTests
     [TestCase("@weekly", "12-27 01-03")]
     public async Task Day_of_month_and_weekday_combine_as_in_crontab(string schedule, string days)
     {
-        await RaiseLevelAsync(Formats.Volumes);
+        await RaiseFormatAsync(Formats.Volumes);
         await CreateAsync("job", "--mode", "replicated-job", "--schedule", schedule);
         Assert.That(NextDays(), Is.EqualTo(days));
     }
@@ -57,7 +57,7 @@ public sealed class JobEndpointTests
         await SucceedAsync("update", "-d", "--env-add", "A=1", "job");
         Assert.That((await RunAsync("update", "-d", "--schedule", "0 4 1 * MON", "job")).Error, Does.Contain("not available yet"));
 
-        await RaiseLevelAsync(Formats.Volumes);
+        await RaiseFormatAsync(Formats.Volumes);
         await SucceedAsync("update", "-d", "--env-add", "A=2", "job");
         Assert.That(NextDays(), Is.EqualTo("02-01 03-01"));
         await SucceedAsync("update", "-d", "--schedule", "0 4 1 * MON", "job");
@@ -91,7 +91,7 @@ public sealed class JobEndpointTests
         return string.Create(CultureInfo.InvariantCulture, $"{first:MM-dd} {schedule.NextAfter(first):MM-dd}");
     }
 
-    private async Task RaiseLevelAsync(int format) =>
+    private async Task RaiseFormatAsync(int format) =>
         await _host.Proposer.ProposeAsync(new Transaction { Format = format }, CancellationToken.None);
 
     private Task CreateAsync(string name, params string[] flags) =>

@@ -23,7 +23,7 @@ public sealed class ControllerWatchTests
 
     [Test]
     public void A_level_change_is_delivered() =>
-        Assert.That(Received(new(new StateSnapshot { Level = Formats.Volumes }, [Unwatched])), Is.Empty);
+        Assert.That(Received(new(new StateSnapshot { Format = Formats.Volumes }, [Unwatched])), Is.Empty);
 
     private static string? Received(StateChange change)
     {

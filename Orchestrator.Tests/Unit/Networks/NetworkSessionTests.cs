@@ -40,7 +40,7 @@ public sealed class NetworkSessionTests
         await agent.ReceiveAsync<AssignmentSet>(ct);
         var row = manager.State.Node(node.NodeId)!;
         Assert.That((row.Number, row.Description.Networking), Is.EqualTo((0, (NodeNetworking?)null)));
-        Assert.That(manager.State.Level, Is.EqualTo(Formats.Lowest));
+        Assert.That(manager.State.Format, Is.EqualTo(Formats.Lowest));
     }
 
     [Test]

@@ -108,7 +108,7 @@ internal sealed class RemovalOrderTests
     {
         await StartAsync(Formats.DataSafety);
         await RemoveAsync("stack rm -d shop");
-        Assert.That((Kept, Plane.State.Level), Is.EqualTo(("", Formats.DataSafety)));
+        Assert.That((Kept, Plane.State.Format), Is.EqualTo(("", Formats.DataSafety)));
     }
 
     private async Task StartAsync(int level = Formats.Version05)

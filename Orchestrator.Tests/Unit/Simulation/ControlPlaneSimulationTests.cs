@@ -270,7 +270,7 @@ public sealed class ControlPlaneSimulationTests
     }
 
     private static ServiceMode ModeOf(ControlPlane plane, ServiceMode replicated) =>
-        plane.State.Level < Formats.Lifecycle || plane.Random.Next(3) == 0 ? replicated : replicated with
+        plane.State.Format < Formats.Lifecycle || plane.Random.Next(3) == 0 ? replicated : replicated with
         {
             Kind = (ModeKind)plane.Random.Next(4),
             MaxConcurrent = (ulong)plane.Random.Next(4),
@@ -278,7 +278,7 @@ public sealed class ControlPlaneSimulationTests
         };
 
     private static UpdatePolicy? PolicyOf(ControlPlane plane) =>
-        plane.State.Level < Formats.Lifecycle || plane.Random.Next(3) == 0 ? null : new UpdatePolicy
+        plane.State.Format < Formats.Lifecycle || plane.Random.Next(3) == 0 ? null : new UpdatePolicy
         {
             Parallelism = (ulong)plane.Random.Next(3),
             Delay = TimeSpan.FromSeconds(plane.Random.Next(2) * 10),

@@ -37,7 +37,7 @@ public sealed class RouteIndexTests
         plane.Propose(new Transaction { Format = Formats.Gateway });
         var service = plane.State.Services.Values.First();
         plane.Apply(Change.Update(service with { Spec = service.Spec with { Mode = new ServiceMode { Replicas = 2 } } }));
-        Assert.That(new StateBuilder(StateSnapshot.Empty, 2) { Level = Formats.Gateway }.Load([.. plane.State.Services.Values]), Is.Null);
+        Assert.That(new StateBuilder(StateSnapshot.Empty, 2) { Format = Formats.Gateway }.Load([.. plane.State.Services.Values]), Is.Null);
     }
 
     [Test]

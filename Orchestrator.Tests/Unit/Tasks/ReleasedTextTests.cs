@@ -88,14 +88,14 @@ internal sealed class ReleasedTextTests
         static Mount Bind(string source) => new() { Type = MountType.Bind, Source = source, Target = "/data" };
     }
 
-    [TestCase("checking that the task keeps running before it receives requests", TrialKind.Node)]
-    [TestCase("the leader checks that the task listens and keeps running", TrialKind.Leader)]
-    [TestCase("starting", TrialKind.None)]
-    public void A_trial(string released, TrialKind holder)
+    [TestCase("checking that the task keeps running before it receives requests", MinReadyKind.Node)]
+    [TestCase("the leader checks that the task listens and keeps running", MinReadyKind.Leader)]
+    [TestCase("starting", MinReadyKind.None)]
+    public void A_min_ready_period(string released, MinReadyKind holder)
     {
         var old = new TaskStatus { State = TaskState.Starting, Message = released };
-        foreach (var status in new[] { old, old with { Message = Reworded, StoredTrial = holder } })
-            Assert.That((status.Trial, LeaderTrials.IsOnTrial(TaskWith(status))), Is.EqualTo((holder, holder == TrialKind.Leader)));
+        foreach (var status in new[] { old, old with { Message = Reworded, StoredMinReady = holder } })
+            Assert.That((status.MinReady, LeaderMinReady.AwaitsMinReady(TaskWith(status))), Is.EqualTo((holder, holder == MinReadyKind.Leader)));
     }
 
     [TestCase(Formats.DataSafety)]
@@ -107,7 +107,7 @@ internal sealed class ReleasedTextTests
         var node = plane.AddNode("one");
         plane.AddService("web", 1);
         plane.Settle();
-        var status = new TaskStatus { State = TaskState.Failed, StoredTrial = TrialKind.Node, HasUnappliedUploads = true }
+        var status = new TaskStatus { State = TaskState.Failed, StoredMinReady = MinReadyKind.Node, HasUnappliedUploads = true }
             .WithError(ReleasedTexts.HostShutdown, TaskError.Of(TaskErrorKind.HostEvent));
         var update = new TaskStatusUpdate { TaskId = plane.State.Tasks.Values.Single().Id, Status = status };
 

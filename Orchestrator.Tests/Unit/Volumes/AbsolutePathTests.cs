@@ -12,7 +12,7 @@ public sealed class AbsolutePathTests
     private bool _isShared;
     private string _nodeWithContent = "c";
 
-    private PathHome? Home => PathHomes.Of(_shop.Cluster.State, _shop.Cluster.State.Service(_shop.IdOf("db"))!.Spec);
+    private HostPathPin? Pin => HostPathPins.Of(_shop.Cluster.State, _shop.Cluster.State.Service(_shop.IdOf("db"))!.Spec);
 
     [SetUp]
     public async Task StartAsync()
@@ -35,7 +35,7 @@ public sealed class AbsolutePathTests
         Assert.That(_shop.NodesOf("db"), Is.EqualTo("c"));
         await _shop.DeployAsync($"{Database}, user: ann");
         await _shop.RunAsync("node update --availability drain c");
-        Assert.That(Home, Has.Property("IsConfirmed").True);
+        Assert.That(Pin, Has.Property("IsConfirmed").True);
         Assert.That(_shop.NodesOf("db"), Does.Not.Contain("a").And.Not.Contain("b"));
     }
 
@@ -46,7 +46,7 @@ public sealed class AbsolutePathTests
     public async Task A_path_without_local_data_gets_no_home(string service)
     {
         await _shop.DeployAsync(service);
-        Assert.That(Home, Is.Null);
+        Assert.That(Pin, Is.Null);
     }
 
     [Test]
@@ -77,7 +77,7 @@ public sealed class AbsolutePathTests
     {
         _isShared = true;
         await _shop.DeployAsync(Database);
-        Assert.That(Home, Is.Null);
+        Assert.That(Pin, Is.Null);
     }
 
     [Test]
@@ -85,6 +85,6 @@ public sealed class AbsolutePathTests
     {
         await _shop.DeployAsync("db: user: ann");
         Assert.That(await _shop.DeployAsync(Database, "cache: volumes: [/srv/db:/data]"), Does.Contain("shop_db is not bound to a node by /srv/db"));
-        Assert.That(Home, Is.Null);
+        Assert.That(Pin, Is.Null);
     }
 }

@@ -4,9 +4,9 @@ namespace Orchestrator.Tests.Unit.Volumes;
 
 internal sealed class LocalDataTests
 {
-    [TestCase("'./nginx.conf:/nginx.conf:ro'", LocalDataKind.Bound)]
-    [TestCase("'data:/data:ro'", LocalDataKind.Bound)]
-    [TestCase("'/mnt/pg:/data'", LocalDataKind.Unbound)]
+    [TestCase("'./nginx.conf:/nginx.conf:ro'", LocalDataKind.Pinned)]
+    [TestCase("'data:/data:ro'", LocalDataKind.Pinned)]
+    [TestCase("'/mnt/pg:/data'", LocalDataKind.Untracked)]
     [TestCase("'/etc/localtime:/etc/localtime:ro'", LocalDataKind.HostFiles)]
     [TestCase("'/anonymous'", LocalDataKind.None)]
     [TestCase("{type: tmpfs, target: /tmp}", LocalDataKind.None)]
@@ -16,6 +16,6 @@ internal sealed class LocalDataTests
         await shop.DeployAsync($"web: volumes: [{mount}]");
         var (state, task) = (shop.Cluster.State, shop.Cluster.Plane.Running(shop.IdOf("web")).Single());
         Assert.That(LocalData.KindOf(state, task), Is.EqualTo(expected));
-        Assert.That(VolumeFailover.IsPinnedByData(state, task), Is.EqualTo(expected == LocalDataKind.Bound));
+        Assert.That(VolumeFailover.IsPinnedByData(state, task), Is.EqualTo(expected == LocalDataKind.Pinned));
     }
 }

@@ -4,7 +4,7 @@ internal enum VerdictKind
 {
     Waiting,
 
-    /// <summary>No task is starting or stopping (settled). The service is watched briefly for a crash.</summary>
+    /// <summary>No task is starting or stopping. The service is watched briefly for a crash.</summary>
     Verifying,
     Converged,
     Paused,
@@ -26,14 +26,14 @@ internal sealed class ConvergenceTracker(bool isRollback)
     /// <summary>Shorter than docker's 5 s, since the user waits for it. Enough to catch a startup crash.</summary>
     public static readonly TimeSpan StableTime = TimeSpan.FromSeconds(1.5);
 
-    private DateTimeOffset? _settledSince;
+    private DateTimeOffset? _steadySince;
 
     /// <summary>The command has changed the number of replicas, which also applies during a canary stage.</summary>
     public bool AwaitsReplicas { get; init; }
 
     public Verdict Evaluate(Observation service, ServiceProgress progress, DateTimeOffset now)
     {
-        _settledSince = progress.IsSettled ? _settledSince ?? now : null;
+        _steadySince = progress.IsSteady ? _steadySince ?? now : null;
         if (service.FirstRunAt is { } due)
             return new Verdict(VerdictKind.Converged, $"the first run is scheduled for {due.UtcDateTime:u}");
         if (service.Outcome.Length > 0)
@@ -46,10 +46,10 @@ internal sealed class ConvergenceTracker(bool isRollback)
             "paused" => new Verdict(VerdictKind.Paused, $"the update is paused: {service.UpdateMessage}"),
             "rollback_paused" => new Verdict(VerdictKind.Paused, $"the rollback is paused: {service.UpdateMessage}"),
             "updating" or "rollback_started" => new Verdict(VerdictKind.Waiting),
-            "rollback_completed" when progress.IsSettled && !isRollback =>
+            "rollback_completed" when progress.IsSteady && !isRollback =>
                 new Verdict(VerdictKind.RolledBack, service.UpdateMessage),
             // Without tasks, either no node is eligible or the leader has yet to create them.
-            _ when service.IsGlobal && progress.Total == 0 && now - _settledSince < StableTime =>
+            _ when service.IsGlobal && progress.Total == 0 && now - _steadySince < StableTime =>
                 new Verdict(VerdictKind.Waiting),
             _ => Verify(progress, now),
         };
@@ -65,7 +65,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
 
     private Verdict Verify(ServiceProgress progress, DateTimeOffset now)
     {
-        if (_settledSince is not { } since)
+        if (_steadySince is not { } since)
             return new Verdict(VerdictKind.Waiting);
         if (progress.HasRunning && now - since < StableTime)
             return new Verdict(VerdictKind.Verifying);

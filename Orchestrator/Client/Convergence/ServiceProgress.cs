@@ -14,7 +14,7 @@ internal sealed record ServiceProgress(IReadOnlyList<SlotProgress> Slots, int Do
     public int Stopping { get; init; }
 
     /// <summary>No further change is expected.</summary>
-    public bool IsSettled => Done + Failed == Total && Stopping == 0;
+    public bool IsSteady => Done + Failed == Total && Stopping == 0;
 
     /// <summary>Running tasks may still fail.</summary>
     public bool HasRunning => Slots.Any(slot => slot.State == "running");

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>The flags for a service's init containers and sidecars, the "members" of its pod.</summary>
+/// <summary>The flags for a service's init containers and sidecars.</summary>
 internal static class PodFlags
 {
     public const string Container = "--container";
@@ -56,46 +56,46 @@ internal static class PodFlags
         var main = PodOptions.MainName.Read(spec.Labels);
         if (run.Text(Container) is not { } name)
             return null;
-        var member = spec.PodContainers().FirstOrDefault(item => item.Name == name);
-        if (member is not null || name == main)
-            return member;
+        var container = spec.PodContainers().FirstOrDefault(item => item.Name == name);
+        if (container is not null || name == main)
+            return container;
         throw new CliException(
             ExitCode.NotFound, $"service {spec.Name} has no container {name}", null,
             $"Its containers: {string.Join(", ", spec.PodContainers().Select(item => item.Name).Prepend(main))}");
     }
 
-    /// <summary>Exchanges the member with the main container. A second call undoes that.</summary>
-    public static void Swap(ServiceSpecDto spec, PodContainerDto member)
+    /// <summary>Exchanges a pod container with the main container. A second call undoes that.</summary>
+    public static void Swap(ServiceSpecDto spec, PodContainerDto container)
     {
         var task = spec.Task();
-        (task.ContainerSpec, member.ContainerSpec) = (member.ContainerSpec, task.ContainerSpec);
-        (task.Resources, member.Resources) = (member.Resources, task.Resources);
+        (task.ContainerSpec, container.ContainerSpec) = (container.ContainerSpec, task.ContainerSpec);
+        (task.Resources, container.Resources) = (container.Resources, task.Resources);
         var labels = (spec.Labels ?? ImmutableSortedDictionary<string, string>.Empty)
             .ToLookup(label => PerContainerOptions.Contains(label.Key));
-        spec.Labels = labels[false].Concat(member.Options ?? ImmutableSortedDictionary<string, string>.Empty)
+        spec.Labels = labels[false].Concat(container.Options ?? ImmutableSortedDictionary<string, string>.Empty)
             .ToImmutableSortedDictionary(StringComparer.Ordinal);
-        member.Options = labels[true].ToImmutableSortedDictionary(StringComparer.Ordinal);
+        container.Options = labels[true].ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 
     private static async Task AddAsync(Invocation run, string suffix, ServiceSpecDto spec, CancellationToken ct)
     {
         var all = spec.PodContainers().ToList();
-        var added = new List<(PodContainerDto Member, string? Before)>();
+        var added = new List<(PodContainerDto Container, string? Before)>();
         foreach (var (flag, kind) in Kinds)
             foreach (var fields in run.ParseEach(flag + suffix, text => PodContainerFields.Parse(run, text)))
             {
-                if (added.Exists(item => item.Member.Name == fields.Name))
+                if (added.Exists(item => item.Container.Name == fields.Name))
                     throw CliException.Usage($"two containers have the name {fields.Name}");
                 added.Add((await fields.BuildAsync(run, kind, ct), fields.Before));
-                Put(all, added[^1].Member);
+                Put(all, added[^1].Container);
             }
-        foreach (var (member, before) in added.Where(item => item.Before is not null))
+        foreach (var (container, before) in added.Where(item => item.Before is not null))
         {
-            all.Remove(member);
+            all.Remove(container);
             var index = all.FindIndex(item => item.Name == before);
             if (index < 0)
                 throw CliException.Usage($"before={before}: there is no other init container or sidecar of that name");
-            all.Insert(index, member);
+            all.Insert(index, container);
         }
         if (added.Count == 0)
             return;
@@ -106,7 +106,7 @@ internal static class PodFlags
     /// <summary>The API requires the same options in each mount of a scratch volume; users write them once.</summary>
     private static void ShareScratchOptions(ServiceSpecDto spec)
     {
-        var mounts = spec.PodContainers().Select(member => member.ContainerSpec).Prepend(spec.Container())
+        var mounts = spec.PodContainers().Select(item => item.ContainerSpec).Prepend(spec.Container())
             .SelectMany(container => container?.Mounts ?? [])
             .Where(mount => mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver);
         foreach (var drivers in mounts.GroupBy(mount => mount.Source, mount => mount.VolumeOptions!.DriverConfig!))
@@ -115,14 +115,14 @@ internal static class PodFlags
     }
 
     /// <summary>A replacement keeps its position. A new init container follows the last one.</summary>
-    private static void Put(List<PodContainerDto> all, PodContainerDto member)
+    private static void Put(List<PodContainerDto> all, PodContainerDto container)
     {
-        var index = all.FindIndex(item => item.Name == member.Name);
+        var index = all.FindIndex(item => item.Name == container.Name);
         if (index >= 0)
-            all[index] = member;
-        else if (member.Kind == PodContainerDto.Init)
-            all.Insert(all.FindLastIndex(item => item.Kind == PodContainerDto.Init) + 1, member);
+            all[index] = container;
+        else if (container.Kind == PodContainerDto.Init)
+            all.Insert(all.FindLastIndex(item => item.Kind == PodContainerDto.Init) + 1, container);
         else
-            all.Add(member);
+            all.Add(container);
     }
 }

@@ -35,7 +35,7 @@ public sealed record StackPlan
         ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>The volumes that are initialized with the client's files at a project path.</summary>
-    public ImmutableHashSet<string> SeededVolumes { get; init; } = [];
+    public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 
     /// <summary>Sources of mounts with <c>rw</c> or <c>read_only: false</c>.</summary>
     public ImmutableHashSet<string> ExplicitlyWritable { get; init; } = [];

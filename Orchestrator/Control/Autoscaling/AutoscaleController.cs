@@ -47,7 +47,7 @@ public sealed class AutoscaleController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
-        var changed = change.Keys is { } keys && state.Level == before.Level
+        var changed = change.Keys is { } keys && state.Format == before.Format
             ? keys.Select(key => key.Key)
             : state.Services.Keys.Concat(state.All(StoredKinds.Autoscalers).Keys);
         return changed.Where(key => _tracked.ContainsKey(key) || state.AutoscalerOf(new(key)) is not null

@@ -131,7 +131,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         if (now - _missingSince >= LongGap)
             _highest.Add(now, current);
         _missingSince = lacksData ? _missingSince ?? now : null;
-        // Without data the current count stands in for a metric, which is no evidence that it is needed.
+        // Without data the current count replaces a metric, which is no evidence that it is needed.
         if (!lacksData || measured > current)
             _highest.Add(now, measured);
         // Tasks that a forecast starts stay for a window. A forecast that only keeps tasks ends with the load.

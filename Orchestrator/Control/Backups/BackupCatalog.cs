@@ -57,13 +57,13 @@ public sealed class BackupCatalog(StateSnapshot state)
 
     /// <summary>The name of the volume's runs and snapshots: its own, or that of its replicas' template.</summary>
     public string BackupNameOf(string ns, string volume) =>
-        PolicyOf(ns, volume) is { Settings.DumpsOneMember: true } policy ? policy.Volume : volume;
+        PolicyOf(ns, volume) is { Settings.DumpsOneReplica: true } policy ? policy.Volume : volume;
 
     /// <summary>Its existing volumes, as in <see cref="BackupNameOf"/>; one empty name for the cluster state.</summary>
     public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster
         ? [""]
         : CopiesMatching(state, policy.Namespace, policy.Volume)
-            .Select(copy => policy.Settings.DumpsOneMember ? policy.Volume : copy.DisplayName).Distinct()
+            .Select(copy => policy.Settings.DumpsOneReplica ? policy.Volume : copy.DisplayName).Distinct()
             .Where(name => PolicyOf(policy.Namespace, name)?.Key == policy.Key);
 
     public IEnumerable<BackupRun> BackupsOf(string ns, string volume) =>

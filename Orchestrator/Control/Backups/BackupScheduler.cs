@@ -15,7 +15,7 @@ public static class BackupScheduler
     public static BackupRun NewRun(BackupPolicy policy, string volume, string id, DateTimeOffset now) => new()
     {
         Id = id, Meta = ObjectMeta.New(now), Namespace = policy.Namespace, Volume = volume, Settings = policy.Settings,
-        PhaseStartedAt = now, Member = policy.Settings.DumpsOneMember ? new() : null,
+        PhaseStartedAt = now, Replica = policy.Settings.DumpsOneReplica ? new() : null,
     };
 
     public static DateTimeOffset? DueAt(BackupPolicy policy) =>

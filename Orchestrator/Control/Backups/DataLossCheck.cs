@@ -19,8 +19,8 @@ internal static class DataLossCheck
             .MaxBy(past => past.PhaseStartedAt);
         if (last is not { BytesDone: > 0 } || last.Lineage != copy.Lineage)
             return request;
-        // A move recreates all files, and so does a replica (run.Member) that copies its data from the others.
-        if (run.Member is null && copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
+        // A move recreates all files, and so does a replica (run.Replica) that copies its data from the others.
+        if (run.Replica is null && copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
             request = request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) };
         // A cache that is rebuilt at each start would invalidate all volumes saved with it, so it must have halved too.
         if (isInGroup)

@@ -3,17 +3,17 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Recognizes the volumes of replicated software, whose members must not return to older data. Pure.</summary>
+/// <summary>Recognizes the volumes of database replicas, which must not return to older data. Pure.</summary>
 internal static class ReplicaVolumes
 {
     /// <summary>A role probe, which finds the primary, or the backup policy indicates replication.</summary>
     public static bool IsReplicated(StateSnapshot state, Volume copy) =>
-        new BackupCatalog(state).PolicyOf(copy.Namespace, copy.DisplayName) is { Settings.DumpsOneMember: true }
+        new BackupCatalog(state).PolicyOf(copy.Namespace, copy.DisplayName) is { Settings.DumpsOneReplica: true }
         || new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
     /// <summary>Other slots of its service have data of their own. They may be replicas or shards.</summary>
-    public static bool IsMember(StateSnapshot state, Volume copy) =>
+    public static bool IsReplica(StateSnapshot state, Volume copy) =>
         IsReplicated(state, copy) || PeersOf(state, copy).Any();
 
     /// <summary>Advice for a lost replica. If it was the last one, an empty start would lose all the data.</summary>

@@ -46,7 +46,7 @@ public static class RepositoryChecks
         var busy = state.All(StoredKinds.BackupRuns).Values
             .Where(run => !run.IsFinished && run.Phase != BackupPhase.Queued)
             .Select(run => run.Settings.Repository.Location).ToHashSet();
-        return All(state).Where(repository => state.Level >= Formats.Version05 && IsDue(repository)
+        return All(state).Where(repository => state.Format >= Formats.Version05 && IsDue(repository)
             && !busy.Contains(repository.Policy.Settings.Repository.Location)
             && state.Node(repository.Backups[0].NodeId ?? leader) is { IsReady: true } node
             && node.Description.Abilities.HasFlag(AgentAbilities.SafeRestores));

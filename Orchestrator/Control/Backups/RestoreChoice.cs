@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Backups;
 /// Chooses the snapshot of a restore, and those of the volumes that are restored with it. A set is the snapshots taken
 /// during one stop of the tasks, and partners are its other volumes. Siblings are mounted by the same tasks. A good
 /// snapshot has no <see cref="SnapshotHistory.DefectOf"/>. A fork is a cluster that was restored from the backup of
-/// another, its original, perhaps only as a test (a rehearsal). Pure.
+/// another, its original, perhaps only as a test (a rehearsal). A lineage is a data identity. Pure.
 /// </summary>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
@@ -146,7 +146,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private BackupRun RunOf(string volume, ResticSnapshot chosen)
     {
-        if (state.Level < Formats.DataSafety)
+        if (state.Format < Formats.DataSafety)
             throw PartnerError(chosen, "a manager runs an older version: upgrade it");
         if (run.ForbiddenVolumes.Contains(volume))
             throw PartnerError(chosen, $"you lack the host permissions of the tasks of volume {volume}");

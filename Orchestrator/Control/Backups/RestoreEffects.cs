@@ -9,7 +9,7 @@ public static class RestoreEffects
 {
     /// <summary>The other volumes that the run may replace. Its snapshot, which is chosen later, decides.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
-        run.IsAlone || !run.Settings.Command.IsEmpty || state.Level < Formats.DataSafety
+        run.IsAlone || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
             : [.. new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true)];
 
@@ -26,10 +26,10 @@ public static class RestoreEffects
             yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
                 + "be copied" + (new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume) is
                     { Settings.Command.IsEmpty: false } ? ". The present data is dumped first" : "");
-        if (run.Member is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
+        if (run.Replica is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
             yield break;
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
-        if (copies is [var member] && ReplicaVolumes.IsMember(state, member))
+        if (copies is [var replica] && ReplicaVolumes.IsReplica(state, replica))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
         if (run is { LoadsNewCopy: true, CopiesFiles: false, UsesScratchService: false } && copies is [var present]

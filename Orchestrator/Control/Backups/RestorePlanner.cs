@@ -15,7 +15,7 @@ public sealed record RestoreOptions(
 /// <summary>
 /// Decides how and on which node a volume is restored. Without a command, the run restores files. With one, it loads
 /// a dump in a temporary (scratch) service, into a new copy of the volume, or in the running task. Siblings are
-/// volumes that the same tasks write to. A member is a replica of software that replicates its own data. Pure.
+/// volumes that the same tasks write to. A replica here belongs to software that replicates its own data. Pure.
 /// </summary>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
 {
@@ -44,7 +44,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
     /// <returns>the source's task that a scratch service copies, if no service uses the target; else null</returns>
-    public ServiceTask? ScratchModel(string source) => state.Level >= Formats.Version05
+    public ServiceTask? ScratchModel(string source) => state.Format >= Formats.Version05
         && source != name && !BackupPolicy.IsTemplate(name)
         && !new VolumeSiblings(state, ns).ServicesOf(name).Any()
             ? ScratchServices.SourceTaskOf(state, ns, source)
@@ -53,7 +53,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     /// <summary>Records the siblings that the caller may not restore. The snapshot decides which are needed.</summary>
     public BackupRun WithSiblingLimits(BackupRun run, Func<string, bool> isForbidden)
     {
-        if (state.Level < Formats.DataSafety)
+        if (state.Format < Formats.DataSafety)
             return run;
         var siblings = new VolumeSiblings(state, ns).Connected(name, _ => true);
         return run with { IsAlone = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
@@ -85,22 +85,22 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     }
 
     public BackupRun Place(BackupRun run) =>
-        IntoMembers(run) ?? (run.Settings.Command.IsEmpty ? run with { NodeId = Target().Id } : PlaceDump(run));
+        IntoReplicas(run) ?? (run.Settings.Command.IsEmpty ? run with { NodeId = Target().Id } : PlaceDump(run));
 
-    /// <summary>Restores a dump into all members. Each has its own volume, and a slot template names them.</summary>
+    /// <summary>Restores a dump into all replicas. Each has its own volume, and a slot template names them.</summary>
     /// <returns>the run of the slot template; null if the request is for one volume</returns>
-    private BackupRun? IntoMembers(BackupRun run)
+    private BackupRun? IntoReplicas(BackupRun run)
     {
         var template = _catalog.BackupNameOf(ns, name);
-        var namesMember = template != name;
+        var namesReplica = template != name;
         var hasCommand = !run.Settings.Command.IsEmpty;
-        // One member with a source but no command is an ordinary restore of that volume.
-        if (!BackupPolicy.IsTemplate(template) || (namesMember && options is { HasSource: true, HasCommand: false }))
+        // One replica with a source but no command is an ordinary restore of that volume.
+        if (!BackupPolicy.IsTemplate(template) || (namesReplica && options is { HasSource: true, HasCommand: false }))
             return null;
         var namesDump = hasCommand && (options.HasSource || options.HasRepository);
-        if (!namesDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneMember: true })
+        if (!namesDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
             throw StorageException.Invalid(VolumeRefusals.TemplateProblem(state, ns, template));
-        if (namesMember && !options.HasCommand)
+        if (namesReplica && !options.HasCommand)
             throw WholeServiceRefusal(template);
         if (!hasCommand)
             throw StorageException.Invalid(
@@ -112,18 +112,18 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         run = run with
         {
             Volume = template, Source = options.HasSource ? run.Source : template,
-            Member = new() { Volume = namesMember ? name : "" },
+            Replica = new() { Volume = namesReplica ? name : "" },
             NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
         };
-        var assigned = new MemberRun(state, run).Assign();
-        var copy = new MemberRun(state, assigned).RequireCopy();
-        if (namesMember && copy.DisplayName != name)
+        var assigned = new ReplicaRun(state, run).Assign();
+        var copy = new ReplicaRun(state, assigned).RequireCopy();
+        if (namesReplica && copy.DisplayName != name)
             throw WholeServiceRefusal(template);
         CommandTargets.Find(state, run, copy);
         return run;
     }
 
-    /// <summary>A user who names one member may not expect the others to lose their newer data.</summary>
+    /// <summary>A user who names one replica may not expect the others to lose their newer data.</summary>
     private StorageException WholeServiceRefusal(string template) =>
         StorageException.Conflict($"volume {name} is a replica, and a dump replaces the data of all members. To do "
             + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
@@ -150,17 +150,17 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             : run;
     }
 
-    /// <summary>A member passes the dump on to the others, so it must stay connected to them.</summary>
+    /// <summary>A replica passes the dump on to the others, so it must stay connected to them.</summary>
     private bool CanDuplicate(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
-        var isSupported = state.Level >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores);
+        var isSupported = state.Format >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores);
         if (!isSupported || !copy.IsBound)
             return false;
         if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
             return false; // the volume has driver options
-        return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.IsMember(state, copy)
-            && MemberServices.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
+        return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.IsReplica(state, copy)
+            && DatabasePeers.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
     }
 
     private BackupRun IntoNewCopy(BackupRun run, Volume lost)

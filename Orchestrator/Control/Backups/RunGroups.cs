@@ -65,7 +65,7 @@ public static class RunGroups
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(copy);
         if (siblings.Count == 0)
             return [run];
-        if (state.Level < Formats.DataSafety)
+        if (state.Format < Formats.DataSafety)
             return [run.WithWarning($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
         return [.. siblings.Select(RunOf).Prepend(run).Select(entry => entry with { Group = run.Id })];
 

@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Backups;
 /// <summary>
 /// The changes that take a run (a backup or restore) and its group, the runs for the volumes of the same tasks, to the
 /// next phase. A copy is a volume's data on one node. A hold reserves a copy for the run, and changes in the same
-/// transaction as the phase. A lineage identifies the data, and changes when the volume starts over. A member is the
-/// database replica that runs a dump or restore command for all replicas. Pure; one instance for each decision.
+/// transaction as the phase. A lineage identifies the data, and changes when the volume starts over. One database
+/// replica may run a dump or restore command for all replicas. Pure; one instance for each decision.
 /// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
 /// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
 /// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the switch to that copy.</para>
@@ -53,8 +53,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <param name="runs">from <see cref="RunGroups.Create"/></param>
     public ImmutableArray<Change> Admit(BackupRun[] runs)
     {
-        if (run.Member is not null)
-            return AssignMember();
+        if (run.Replica is not null)
+            return AssignReplica();
         if (runs.Length > RunGroups.MaxVolumes)
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
         if (ConflictingHold(runs) is { } reason)
@@ -127,13 +127,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <param name="listings">from <see cref="StepPlan"/></param>
     public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
-        // Two failures restart the backup instead of ending it: a member's failed dump, and data that was emptied.
-        if (run.Member is not null && new MemberRun(state, run).Retry(result) is { } retry)
+        // Two failures restart the backup instead of ending it: a replica's failed dump, and data that was emptied.
+        if (run.Replica is not null && new ReplicaRun(state, run).Retry(result) is { } retry)
             return Enter(retry.Phase, [retry]);
         if (result.IsEmptied && ActiveOf(run) is [var emptied] && IsHeldBy(emptied, run))
             return RestartAsReplaced(emptied, result.Error);
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
-        if (result.Note.Length > 0 && state.Level >= Formats.Version05)
+        if (result.Note.Length > 0 && state.Format >= Formats.Version05)
             next = next with { Note = result.Note };
         next = next.WithWarning(result.Warning);
         if (result.Error.Length > 0)
@@ -161,7 +161,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
                 .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
             return entry.WithWarning(result.Warning)
-                with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
+                with { Removed = state.Format < Formats.Version05 ? [] : [.. removed] };
         }
     }
 
@@ -190,11 +190,11 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).WithWarning(error)]);
     }
 
-    private ImmutableArray<Change> AssignMember()
+    private ImmutableArray<Change> AssignReplica()
     {
         try
         {
-            return Enter(BackupPhase.Preparing, [new MemberRun(state, run).Assign()]);
+            return Enter(BackupPhase.Preparing, [new ReplicaRun(state, run).Assign()]);
         }
         catch (StorageException e)
         {
@@ -216,7 +216,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (VolumeHolds.JobUsing(state, active.Where(IsReachable)) is { } job)
             return Wait($"the job {state.NameOf(job)} is using the volume");
         var hold = HoldOf(run);
-        if (!run.IsRestore && state.Level >= Formats.DataSafety)
+        if (!run.IsRestore && state.Format >= Formats.DataSafety)
             hold = hold with { MaxDowntime = Runs.Min(entry => entry.Settings.MaxDowntime) };
         var stop = VolumeHolds.Stop(
             state, _draft, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
@@ -233,7 +233,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <returns>null if the group is complete</returns>
     private ImmutableArray<Change>? Regroup()
     {
-        if (run.IsRestore || state.Level < Formats.DataSafety)
+        if (run.IsRestore || state.Format < Formats.DataSafety)
             return null;
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveOf(run)[0]);
         return siblings.Except(Runs.Select(entry => entry.Volume)).Any()
@@ -250,7 +250,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var catalog = new BackupCatalog(state);
         List<BackupRun> prepared = [];
         List<string> warnings = [];
-        foreach (var entry in run.Member is null ? Runs : [new MemberRun(state, run).WithLineage(history)])
+        foreach (var entry in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithLineage(history)])
             prepared.Add(Prepare(entry, history, catalog, warnings));
         return Enter(
             SnapshotNames.KindOf(run) == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
@@ -267,7 +267,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
         var lineage = "";
-        Volume?[] copies = run.Member is null ? [.. ActiveOf(entry)] : [new MemberRun(state, entry).Copy];
+        Volume?[] copies = run.Replica is null ? [.. ActiveOf(entry)] : [new ReplicaRun(state, entry).Copy];
         if (copies is [{ } copy])
         {
             lineage = entry.AcceptsData ? copy.Lineage : history.LineageOf(entry.Volume).Accepted(copy, repository);
@@ -284,7 +284,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return entry with
         {
             Parent = parent?.Id ?? "", Lineage = lineage,
-            IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Level >= Formats.DataSafety,
+            IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
     }
 
@@ -344,7 +344,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var earlier = state.Volumes.StartingWith($"{EngineNames.Of(entry.Namespace, entry.Volume)}/")
             .Select(row => row.Value).FirstOrDefault(copy => IsHeldBy(copy, entry) && IsReachable(copy)
                 && CopiesOf(entry).Any(current => current.Key == copy.Key && current.IsStale));
-        return earlier is null || state.Level < Formats.Version05 ? entry : entry with
+        return earlier is null || state.Format < Formats.Version05 ? entry : entry with
         {
             Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
                 + $"--node {earlier.Hostname} --copy {earlier.EngineName} {EngineNames.Arguments(earlier.Name)}",
@@ -383,7 +383,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (phase == BackupPhase.Failed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
             runs = runs.Select(entry => entry.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data"));
-        if (phase == BackupPhase.Failed && run.IsRestore && state.Level >= Formats.Version05)
+        if (phase == BackupPhase.Failed && run.IsRestore && state.Format >= Formats.Version05)
             runs = runs.Select(entry => entry with { FailedIn = run.Phase });
         IEnumerable<Change> tasks = [];
         if (LoadingCopy is { } loading)

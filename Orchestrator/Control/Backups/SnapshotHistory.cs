@@ -7,8 +7,8 @@ public sealed record VolumeSnapshots(string Volume, BackupRepository Repository,
 
 /// <summary>
 /// Classifies the snapshots of volumes that were saved together. A set is the snapshots of one stop of the tasks, and
-/// a partner is another volume in it. A volume is replaced when it starts over with other data, as after a reset.
-/// Restore and retention share this definition of a good snapshot. Pure.
+/// a partner is another volume in it. A volume is replaced when it gets a new data identity (lineage), as after a
+/// reset. Restore and retention share this definition of a good snapshot. Pure.
 /// </summary>
 public sealed class SnapshotHistory
 {

@@ -51,7 +51,7 @@ internal sealed class SnapshotRetention(
         var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
         // The good snapshots are counted separately, so that flawed ones cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
-        // Keep the newest snapshot of each replacement of the volume, which may have gained real data.
+        // Keep the newest snapshot of each other data identity (lineage), which may have gained real data.
         var undecided = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
         // Without the snapshot that accepted the empty volume, later empty ones would count as data loss again.

@@ -45,8 +45,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     /// <summary>The copy that the step reads or fills.</summary>
     /// <exception cref="StorageException">the copy is no longer reserved for the run</exception>
-    public Volume Copy => run.Member is not null
-        ? new MemberRun(state, run).RequireCopy()
+    public Volume Copy => run.Replica is not null
+        ? new ReplicaRun(state, run).RequireCopy()
         : HeldCopy(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
 
     private bool HasFailed => Result.Error.Length > 0;
@@ -85,7 +85,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _runs),
             Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
             FileName = SnapshotNames.FileOf(run),
-            Volume = copy is null || run.Member is not null ? null : VolumeReference.To(copy),
+            Volume = copy is null || run.Replica is not null ? null : VolumeReference.To(copy),
         };
         if (operation == ResticOperation.BackUpStopped)
             request = request with { RereadSince = run.PrecopiedAt, StallLimit = StoppedStallTimeout };
@@ -210,7 +210,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxForgotten).Select(item => item.Id)] };
-        // Version 0.3 only runs restic's own retention, which knows no sets, lineages or minimum age.
+        // Version 0.3 only runs restic's own retention, which knows no sets, data identities or minimum age.
         if (expired.Any())
             Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
         return request;

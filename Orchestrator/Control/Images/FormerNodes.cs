@@ -18,7 +18,7 @@ internal static class FormerNodes
     /// <param name="changes">to the service's tasks, in the same transaction</param>
     public static IEnumerable<Change> Record(StateSnapshot state, Service service, ImmutableArray<Change> changes)
     {
-        if (state.Level < Formats.DataSafety
+        if (state.Format < Formats.DataSafety
             || state.TasksOf(service.Id).Values.Any(task => task.Desired <= TaskState.Complete)
             || !service.Spec.Template.AllImages().Any(PeerImage.CanBeCopied)
             || state.Revision(service.Id, service.TemplateRevision) is not { } revision)

@@ -34,7 +34,7 @@ public static class PullCredentials
     {
         if (IsCopy(service.RegistryAuth))
             service = service with { RegistryAuth = "" };
-        if (state.Level >= Formats.DataSafety || service.RegistryAuth is not ("" or RegistryCredentials.None))
+        if (state.Format >= Formats.DataSafety || service.RegistryAuth is not ("" or RegistryCredentials.None))
             return service;
         var header = For(state, service, service.Spec.Template.AllImages());
         if (header.Length == 0 || RegistryCredentials.Read(header) is not { IsEmpty: false } credentials)

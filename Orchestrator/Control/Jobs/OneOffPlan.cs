@@ -153,8 +153,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             return placement;
         var usesTaskNode = sourceTask is { Desired: <= TaskState.Complete }
             ? source.Template.HasMounts()
-            : PathHomes.HostPathsOf(source).Any();
-        var node = PathHomes.Of(state, source)?.NodeId ?? (usesTaskNode ? sourceTask?.NodeId : null);
+            : HostPathPins.HostPathsOf(source).Any();
+        var node = HostPathPins.Of(state, source)?.NodeId ?? (usesTaskNode ? sourceTask?.NodeId : null);
         return node is null ? placement : placement with { Constraints = [$"node.id=={node}"] };
     }
 }

@@ -20,7 +20,7 @@ public sealed class NetworkController : IController
     {
         var after = change.Snapshot;
         return ReferenceEquals(after.Claims, before.Claims) && ReferenceEquals(after.Networks, before.Networks)
-            && ReferenceEquals(after.Nodes, before.Nodes) && after.Level == before.Level ? [] : [Name];
+            && ReferenceEquals(after.Nodes, before.Nodes) && after.Format == before.Format ? [] : [Name];
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)

@@ -52,7 +52,7 @@ public static class NetworkGrowth
         network.Subnet.Length > 0 && network.Spec.Pools.All(pool => pool.Subnet != network.Subnet);
 
     private static bool IsSupported(StateSnapshot state) =>
-        state.Level >= Formats.Volumes && !state.Nodes.Values.Any(node => !node.IsDown && IsTooOld(node));
+        state.Format >= Formats.Volumes && !state.Nodes.Values.Any(node => !node.IsDown && IsTooOld(node));
 
     private static bool IsNearlyFull(StateSnapshot state, SwarmNetwork network) =>
         UsedOn(state, network) * 100L >= (long)AddressSpace.Of(network).Count * ThresholdPercent;

@@ -111,7 +111,7 @@ public static class ServiceClaims
         out ImmutableArray<NetworkAddress> addresses, [NotNullWhen(false)] out string? problem)
     {
         (addresses, problem) = ([], null);
-        if (state.Level < Formats.DataSafety || ServiceOptions.Primary.Read(desired.Spec.Labels) is null)
+        if (state.Format < Formats.DataSafety || ServiceOptions.Primary.Read(desired.Spec.Labels) is null)
             return true;
         var kept = state.Service(desired.Id)?.PrimaryAddresses ?? [];
         foreach (var network in state.NetworksOf(desired.Spec).Where(network => !network.Spec.Ingress))

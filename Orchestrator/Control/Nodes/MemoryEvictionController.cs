@@ -38,5 +38,5 @@ public sealed class MemoryEvictionController : IController
     }
 
     private static bool IsEnabled(StateSnapshot state) =>
-        state.Level >= Formats.Usage && MemoryPressure.EvictsTasks(state.Cluster?.Spec);
+        state.Format >= Formats.Usage && MemoryPressure.EvictsTasks(state.Cluster?.Spec);
 }

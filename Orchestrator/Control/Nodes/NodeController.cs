@@ -66,7 +66,7 @@ public sealed class NodeController : IController
     /// </summary>
     private static IEnumerable<Change> DrainChanges(ReconcileContext context, Node node)
     {
-        if (context.State.Level < Formats.Lifecycle)
+        if (context.State.Format < Formats.Lifecycle)
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
         var kept = tasks

@@ -30,7 +30,7 @@ public static class NodeFitness
     }
 
     /// <summary>
-    /// The task must be replaced now: its node is lost, or its drain deadline has passed. A task that is bound to one
+    /// The task must be replaced now: its node is lost, or its drain deadline has passed. A task that is pinned to one
     /// node waits for that node to return.
     /// </summary>
     internal static bool MustLeave(TaskPlan plan, ServiceTask task)
@@ -69,11 +69,11 @@ public static class NodeFitness
         if (VolumeHolds.RestoredBy(state, task) is not null)
             return true;
         ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
-        return group.Any(member => AvailabilityGate.HasBudget(state, member) || IsMember(member))
+        return group.Any(member => AvailabilityGate.HasBudget(state, member) || HasPeers(member))
             && group.Any(member => VolumeFailover.IsPinnedByData(state, member));
 
-        bool IsMember(ServiceTask member) =>
-            state.Service(member.ServiceId) is { } service && !MemberServices.OthersOf(state, service).IsEmpty;
+        bool HasPeers(ServiceTask member) =>
+            state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
     }
 
     /// <summary>A protected task's sharer stops with it, unless that task <see cref="LeavesLast"/>.</summary>
@@ -107,13 +107,13 @@ public static class NodeFitness
 
     /// <summary>
     /// Whether the task may leave gracefully. The node controller marks it for eviction, which starts the drain
-    /// deadline. At older format levels the task is stopped immediately.
+    /// deadline. In older format versions the task is stopped immediately.
     /// </summary>
     private static bool MayLeaveGracefully(TaskPlan plan, ServiceTask task)
     {
         if (LeavesLast(plan.State, task))
             return true;
-        if (plan.State.Level < Formats.Lifecycle || task.PinnedNode is not null
+        if (plan.State.Format < Formats.Lifecycle || task.PinnedNode is not null
             || task.Status.State != TaskState.Running)
             return false;
         if (DrainEvictionOf(task) is not { } eviction)
@@ -130,7 +130,7 @@ public static class NodeFitness
 
     private static bool IsGlobal(ServiceTask task) => task is { PinnedNode: not null, Run: 0 };
 
-    /// <summary>The task is bound to a node that accepts no new tasks: paused, full, unreachable or removed.</summary>
+    /// <summary>The task is pinned to a node that accepts no new tasks: paused, full, unreachable or removed.</summary>
     public static bool IsNodeBlocked(StateSnapshot state, ServiceTask task) =>
         task.PinnedNode is { } only && !(state.Node(only) is { } node && node.IsSchedulable);
 }

@@ -86,11 +86,11 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         Occupant[] unit = sharers.Count == 0
             ? [target]
             : [target, .. occupants.Where(peer => !peer.IsLeaving && sharers.Any(task => task.Id == peer.Holder.Id))];
-        return unit.Any(IsBoundToNode) ? null : unit;
+        return unit.Any(IsPinnedToNode) ? null : unit;
     }
 
     /// <summary>The task's replacement could not run elsewhere, or only without its data.</summary>
-    private bool IsBoundToNode(Occupant occupant) =>
+    private bool IsPinnedToNode(Occupant occupant) =>
         occupant.Holder.PinnedNode is not null || LocalData.Has(state, occupant.Holder);
 
     /// <summary>The unit frees a resource that the claimant still lacks.</summary>

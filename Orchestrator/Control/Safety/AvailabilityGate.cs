@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Safety;
 /// Decides whether tasks may stop now, by the <see cref="StopRules"/> and disruption budgets. Pure. Use one instance
 /// per decision: admitted stops count against later ones. Propose <see cref="Conditions"/> in the same transaction as
 /// the stops. A sharer is a task that uses the network or volumes of another task, its owner. A hold reserves a volume
-/// for a backup, restore or move. Members are separate services that form one database cluster.
+/// for a backup, restore or move. Peers are separate services that form one database cluster.
 /// </summary>
 public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
@@ -18,7 +18,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     private readonly StateSnapshot _state = snapshot.Unscoped;
     private readonly Dictionary<ServiceId, ReadyReplicas> _replicas = [];
-    private readonly Dictionary<ServiceId, ImmutableArray<Service>> _otherMembers = [];
+    private readonly Dictionary<ServiceId, ImmutableArray<Service>> _peers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
     /// <summary>The services whose replica count admitted a stop; true if every ready task is a condition.</summary>
@@ -59,7 +59,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         if (rule.Budget < BudgetRule.AtLeastOne)
             return null;
         var serving = ServingAmong(tasks, rule);
-        if ((ExceededLimit(serving, rule) ?? AwaitedMember(serving, rule)) is { } reason)
+        if ((ExceededLimit(serving, rule) ?? AwaitedPeer(serving, rule)) is { } reason)
             return reason;
         var isDrained = Array.Exists(serving, task => task.Status.IsPrimary && NodeFitness.IsDrained(_state, task));
         return rule.PrimaryLast && isDrained ? DrainOrder.ReasonToWait(serving) : null;
@@ -142,18 +142,18 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
             .DistinctBy(task => (task.ServiceId, task.SlotKey)),
     ];
 
-    private string? AwaitedMember(ServiceTask[] serving, StopRule rule)
+    private string? AwaitedPeer(ServiceTask[] serving, StopRule rule)
     {
-        var members = Array.FindAll(serving, task => !OtherMembersOf(task, rule).IsEmpty);
-        if (members.Length == 0)
+        var withPeers = Array.FindAll(serving, task => !PeersOf(task, rule).IsEmpty);
+        if (withPeers.Length == 0)
             return null;
-        foreach (var task in LostAmong(members, [.. serving.Select(item => item.Id)]))
+        foreach (var task in LostAmong(withPeers, [.. serving.Select(item => item.Id)]))
         {
             if (rule.Pace != Pace.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
                 continue;
-            var awaited = OtherMembersOf(task, rule)
+            var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
-                .FirstOrDefault(other => MemberOutages.IsAwaited(_state, other, task, Serves, now));
+                .FirstOrDefault(other => PeerOutages.IsAwaited(_state, other, task, Serves, now));
             if (awaited is null)
                 continue;
             _hasWaitedForOthers = true;
@@ -163,12 +163,12 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         return null;
     }
 
-    private ImmutableArray<Service> OtherMembersOf(ServiceTask task, StopRule rule)
+    private ImmutableArray<Service> PeersOf(ServiceTask task, StopRule rule)
     {
         if (rule.Pace == Pace.None)
             return [];
-        if (!_otherMembers.TryGetValue(task.ServiceId, out var others))
-            _otherMembers[task.ServiceId] = others = MemberServices.OthersOf(_state, _state.Service(task.ServiceId)!);
+        if (!_peers.TryGetValue(task.ServiceId, out var others))
+            _peers[task.ServiceId] = others = DatabasePeers.OthersOf(_state, _state.Service(task.ServiceId)!);
         return others;
     }
 
@@ -181,8 +181,8 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
             if (rule.Pace != Pace.Parallelism || SpansServices || ReplicasOf(service).Expected <= MaxRoutineConditions)
                 _counted[service] = true;
-        foreach (var member in serving.SelectMany(task => OtherMembersOf(task, rule)))
-            _counted[member.Id] = true;
+        foreach (var peer in serving.SelectMany(task => PeersOf(task, rule)))
+            _counted[peer.Id] = true;
     }
 
     private static int ParallelismOf(Service service) =>

@@ -15,7 +15,7 @@ public sealed class StopPermit
     private readonly DateTimeOffset _now;
 
     private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
-        (_storedCause, _now) = (state.Level >= Formats.Version05 ? cause : StopCause.Unknown, now);
+        (_storedCause, _now) = (state.Format >= Formats.Version05 ? cause : StopCause.Unknown, now);
 
     /// <summary>Counts the tasks as stopped. Also propose <see cref="AvailabilityGate.Conditions"/>.</summary>
     /// <param name="waiting">why the tasks may not stop now; null if a permit is returned</param>

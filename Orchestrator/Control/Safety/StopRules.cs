@@ -16,7 +16,7 @@ internal enum BudgetRule
     Strict,
 }
 
-/// <summary>Limits concurrent stops in a service without a budget, and across <c>MemberServices</c>.</summary>
+/// <summary>Limits concurrent stops in a service without a budget, and across <c>DatabasePeers</c>.</summary>
 internal enum Pace
 {
     None,
@@ -48,7 +48,7 @@ internal static class StopRules
         StopCause.Drain => new(Strict, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
         StopCause.Rebalancing => new(Strict, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
         StopCause.VolumeCopy => new(Strict, Pace.OneByOne, WaitsForRestore: true),
-        // A restored member of a database may not become ready before the others are restored.
+        // A restored replica of a database may not become ready before the others are restored.
         StopCause.Restore => new(AtLeastOne, WaitsForRestore: true),
         StopCause.Capacity => new(AtLeastOne, WaitsForRestore: true),
         // As in Kubernetes, a priority overrides a budget only if there are no other victims.

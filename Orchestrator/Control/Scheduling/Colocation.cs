@@ -17,13 +17,13 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
     public GroupDependencies DependenciesOf(SchedulingRequest request) => SharedTasks.Of(request, state, table, Placed);
 
     /// <summary>The nodes of the other services of its database cluster, each listed once per service on it.</summary>
-    public IEnumerable<Candidate> NodesOfMembers(SchedulingRequest request)
+    public IEnumerable<Candidate> NodesOfPeers(SchedulingRequest request)
     {
         if (!request.Spec.Template.HasMounts() || state.Service(request.Service) is not { } service)
             return [];
-        return MemberServices.OthersOf(state, service).SelectMany(member =>
-            state.PlacedOf(member.Id).Select(placed => table.Find(placed.Key)).OfType<Candidate>()
-                .Union(Placed.Of(member.Id).Select(placed => table[placed.Node])));
+        return DatabasePeers.OthersOf(state, service).SelectMany(peer =>
+            state.PlacedOf(peer.Id).Select(placed => table.Find(placed.Key)).OfType<Candidate>()
+                .Union(Placed.Of(peer.Id).Select(placed => table[placed.Node])));
     }
 
     /// <summary>The services whose tasks must be on a node for the group to run there.</summary>

@@ -15,7 +15,7 @@ internal static class GatewayNeeds
     /// <param name="networks">the task's networks</param>
     public static AgentAbilities Of(StateSnapshot state, ServiceSpec current, ImmutableArray<SwarmNetwork> networks)
     {
-        if (networks.IsEmpty || state.Level < Formats.Gateway || !state.Nodes.Values.Any(LacksProxy))
+        if (networks.IsEmpty || state.Format < Formats.Gateway || !state.Nodes.Values.Any(LacksProxy))
             return AgentAbilities.None;
         var needsProxy = GatewayOptions.Domains.IsSet(current) || state.Unscoped.Services.Values.Any(IsMeshPeer);
         return needsProxy ? AgentAbilities.Gateway : AgentAbilities.None;

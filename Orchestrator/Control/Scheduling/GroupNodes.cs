@@ -31,7 +31,7 @@ internal sealed class GroupNodes
     private readonly List<Candidate> _known = [];
 
     /// <summary>Per node, the number of other services of the same database cluster; null if there are none.</summary>
-    private readonly Dictionary<Candidate, int>? _members;
+    private readonly Dictionary<Candidate, int>? _peers;
 
     public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation colocation, RunNetworks networks)
     {
@@ -47,10 +47,10 @@ internal sealed class GroupNodes
                 Track(table[node]);
         foreach (var node in _dependencies.NodesOfFirst())
             Track(table[node]);
-        foreach (var node in colocation.NodesOfMembers(request))
+        foreach (var node in colocation.NodesOfPeers(request))
         {
-            _members ??= [];
-            _members[Track(node)] = _members.GetValueOrDefault(node) + 1;
+            _peers ??= [];
+            _peers[Track(node)] = _peers.GetValueOrDefault(node) + 1;
         }
     }
 
@@ -181,7 +181,7 @@ internal sealed class GroupNodes
             failures >= FailureThreshold ? failures : 0,
             rank.Unmet + unmet,
             (spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0)
-                + (_members?.GetValueOrDefault(candidate) ?? 0),
+                + (_peers?.GetValueOrDefault(candidate) ?? 0),
             rank with { Unmet = 0 });
     }
 

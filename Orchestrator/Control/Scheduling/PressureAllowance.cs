@@ -46,7 +46,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         bool? hasAlternative = null;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnplaced))
             if (PredecessorOf(task) is { NodeId: { } node, Eviction: null }
-                && (IsBound(task, node, group) || !(hasAlternative ??= HasAlternative(group))))
+                && (IsPinned(task, node, group) || !(hasAlternative ??= HasAlternative(group))))
                 limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
         foreach (var (node, count) in state.PlacedOf(group.Request.Service))
             if (limits.TryGetValue(node, out var replacements))
@@ -61,9 +61,9 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         return task;
     }
 
-    private bool IsBound(ServiceTask task, NodeId node, GroupNodes group) =>
+    private bool IsPinned(ServiceTask task, NodeId node, GroupNodes group) =>
         task.PinnedNode is not null || !group.Request.Dependencies.IsEmpty
-        || LocalData.KindOn(state, task, node) == LocalDataKind.Bound;
+        || LocalData.KindOn(state, task, node) == LocalDataKind.Pinned;
 
     private bool HasAlternative(GroupNodes group)
     {

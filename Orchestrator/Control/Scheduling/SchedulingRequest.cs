@@ -174,7 +174,7 @@ public sealed class SchedulingRequest
         | (spec.Template.HasUploads() ? Uploads.Ability : 0)
         | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentAbilities.OneOffs : 0)
         | (DriverSecrets.Of(state, spec.Template).Any() ? AgentAbilities.SecretDrivers : 0)
-        | (spec.Template.AnyContainer(static member => member.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
+        | (spec.Template.AnyContainer(static item => item.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
         | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);
 
     /// <summary>An unambiguous encoding of a list of lists.</summary>

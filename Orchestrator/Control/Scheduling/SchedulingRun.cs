@@ -191,7 +191,7 @@ internal sealed class SchedulingRun(
         return true;
     }
 
-    /// <summary>Places tasks that are each bound to one node, and so are rejected independently.</summary>
+    /// <summary>Places tasks that are each pinned to one node, and so are rejected independently.</summary>
     private WakeEvents PlaceEachOnItsNode(
         ServiceTask[] tasks, TaskGroup batch, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {

@@ -58,7 +58,7 @@ public sealed class BlockedStops(StateSnapshot state)
     /// Only database cluster members have timed waits. A task changes when such a wait ends, so the latest change
     /// serves as the current time.
     /// </summary>
-    private AvailabilityGate GateOf(Service service) => MemberServices.IsCandidate(state, service)
+    private AvailabilityGate GateOf(Service service) => DatabasePeers.IsCandidate(state, service)
         ? new(state, state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta)
             .Max(meta => meta.UpdatedAt))
         : _gate;

@@ -20,7 +20,7 @@ internal sealed class LocalHandovers(TaskPlan plan)
     public ServiceTask? PredecessorOf(ServiceTask task)
     {
         var state = plan.State;
-        if (state.Level < Formats.DataSafety || task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id })
+        if (state.Format < Formats.DataSafety || task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id })
             return null;
         if (state.Node(id) is not { IsDown: false } node
             || !node.Description.Abilities.HasFlag(AgentAbilities.DataSafety)

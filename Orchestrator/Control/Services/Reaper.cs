@@ -36,7 +36,7 @@ internal static class Reaper
         var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
         foreach (var old in bestFirst.Skip(limit - active.Count()))
             if (IsHistory(old) && !IsStillNeeded(plan, old, active)
-                && !MemberOutages.IsLastWorkingTask(plan.State, old, slot))
+                && !PeerOutages.IsLastWorkingTask(plan.State, old, slot))
                 plan.Delete(old);
     }
 

@@ -24,7 +24,7 @@ public static class RemovalOrder
     /// <summary>The changes that remove a service.</summary>
     public static ImmutableArray<Change> Begin(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        if (state.Level < Formats.Version05 || state.Revision(service.Id, service.Revision) is not { } last
+        if (state.Format < Formats.Version05 || state.Revision(service.Id, service.Revision) is not { } last
             || !Dependents.RevisionsOf(state, last).Any(dependent => Awaits(state, last, dependent, now, now)))
             return [Change.Delete(service)];
         var stop = new DeferredStop { RemovedAt = now };

@@ -69,10 +69,10 @@ public static class Revisions
             Revision = revision.Number,
             TemplateRevision = template,
             PreviousRevision = keepsTarget ? old.PreviousRevision : old.Revision,
-            PreviousRegistryAuth = state.Level < Formats.Images ? "" : previousAuth,
+            PreviousRegistryAuth = state.Format < Formats.Images ? "" : previousAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
             AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
-            ManualMaintenance = state.Level < Formats.Version05
+            ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, updateState == UpdateState.Updating && !isDeployment),
             UpdateStatus = continues ? continued : StatusAfter(state, old, next, template, updateState, message, now),
@@ -103,11 +103,11 @@ public static class Revisions
         StateSnapshot state, Service old, Service next, ulong template, UpdateState updateState, string message,
         DateTimeOffset now)
     {
-        if (old.Spec.Mode.IsJob || (updateState == UpdateState.Updating && state.Level < Formats.UpdateProgress))
+        if (old.Spec.Mode.IsJob || (updateState == UpdateState.Updating && state.Format < Formats.UpdateProgress))
             return null;
         var reason = updateState == UpdateState.RollbackStarted ? UpdateReason.Requested : UpdateReason.None;
         var initial = InitialStatus(state, old, template, updateState, message, now, reason);
-        if (updateState != UpdateState.Updating || state.Level < Formats.Lifecycle)
+        if (updateState != UpdateState.Updating || state.Format < Formats.Lifecycle)
             return initial;
         if (template != old.TemplateRevision)
             return initial with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
@@ -222,8 +222,8 @@ public static class Revisions
         DateTimeOffset now, UpdateReason reason)
     {
         var status = FormatRules.ToStore(
-            new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Level);
-        if (state.Level < Formats.Lifecycle)
+            new UpdateStatus { State = updateState, StartedAt = now }.WithMessage(message, reason), state.Format);
+        if (state.Format < Formats.Lifecycle)
             return status;
         // An unfinished update's template is unproven, so it does not become the rollback target.
         var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };

@@ -45,7 +45,7 @@ public sealed class ServiceController : IController
     /// <summary>The task is still running and only status details changed, which is frequent.</summary>
     private static bool IsStillRunning(ServiceTask task, ServiceTask old) =>
         task.Status.State == TaskState.Running && old.Status.State == TaskState.Running
-        && task.Status.Error == old.Status.Error && task.Status.IsOnTrial == old.Status.IsOnTrial
+        && task.Status.Error == old.Status.Error && task.Status.AwaitsMinReady == old.Status.AwaitsMinReady
         // Grant, addresses and restart record do not change after creation or assignment.
         && task == old with
         {

@@ -34,7 +34,7 @@ internal static class SteadyService
                 return false;
             if (task.Desired == TaskState.Shutdown && task.Status.State.IsTerminal())
                 continue;
-            if (isFilled[slot] || !IsSettled(state, service, task))
+            if (isFilled[slot] || !NeedsNoChange(state, service, task))
                 return false;
             isFilled[slot] = true;
             count++;
@@ -42,7 +42,7 @@ internal static class SteadyService
         return count == replicas;
     }
 
-    private static bool IsSettled(StateSnapshot state, Service service, ServiceTask task) =>
+    private static bool NeedsNoChange(StateSnapshot state, Service service, ServiceTask task) =>
         task is { Desired: TaskState.Running, Eviction: null, PinnedNode: null, Run: 0 }
         && task.Revision == service.TemplateRevision && !task.Status.State.IsTerminal()
         && (task.NodeId is not { } id

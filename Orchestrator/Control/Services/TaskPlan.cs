@@ -40,7 +40,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         {
             if (_hasWaitsFor)
                 return _waitsFor;
-            if (State.Level >= Formats.Lifecycle && State.Service(service) is { } owner)
+            if (State.Format >= Formats.Lifecycle && State.Service(service) is { } owner)
                 _waitsFor = StartGate.ReasonToWait(State, owner);
             _hasWaitsFor = true;
             return _waitsFor;

@@ -94,14 +94,14 @@ public static class TemplateIdentity
         LogDriver = template.LogDriver ?? new DriverConfig(),
     };
 
-    private static PodContainer Normalize(PodContainer member) => member with
+    private static PodContainer Normalize(PodContainer podContainer) => podContainer with
     {
-        Container = member.Container with
+        Container = podContainer.Container with
         {
-            StopGracePeriod = member.Container.StopGracePeriod ?? Defaults.StopGracePeriod, Dns = null,
+            StopGracePeriod = podContainer.Container.StopGracePeriod ?? Defaults.StopGracePeriod, Dns = null,
         },
-        Resources = Normalize(member.Resources),
-        Options = StringMap.Empty.AddRange(member.Options.Where(pair =>
+        Resources = Normalize(podContainer.Resources),
+        Options = StringMap.Empty.AddRange(podContainer.Options.Where(pair =>
             ServiceOptions.Find(pair.Key) is not { ReplacesTasks: true } option || option.IsActive(pair.Value))),
     };
 

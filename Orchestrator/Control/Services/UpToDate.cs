@@ -35,7 +35,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
                 isEquivalent = state.Revision(service.Id, service.TemplateRevision) is { } newest
                 && TemplateIdentity.AreEquivalent(state.SpecOf(task), newest.Spec)
                 && Attachments(state.SpecOf(task)).SequenceEqual(Attachments(newest.Spec))
-                && (state.Level >= Formats.DataSafety || HaveSameAliasesAndPorts(state.SpecOf(task), newest.Spec)));
+                && (state.Format >= Formats.DataSafety || HaveSameAliasesAndPorts(state.SpecOf(task), newest.Spec)));
         return isEquivalent;
     }
 

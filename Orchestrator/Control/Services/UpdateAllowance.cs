@@ -35,8 +35,8 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
         if (slot.Phase != SlotPhase.Idle)
             return this with { Slots = Slots - 1, Canaries = slot.Cause == StopCause.Update ? Canaries - 1 : Canaries };
         // A database cluster that already misses a member could lose its quorum with the next one.
-        var isMember = progress.IsSingleWriter(slot.Old) && !progress.AwaitsTurn(slot.Old);
-        return isMember ? this with { Slots = Slots - 1 } : this;
+        var isDatabaseReplica = progress.IsSingleWriter(slot.Old) && !progress.AwaitsTurn(slot.Old);
+        return isDatabaseReplica ? this with { Slots = Slots - 1 } : this;
     }
 
     /// <summary>Counts the start-first tasks that must stop for their successors to be placed, but may not.</summary>

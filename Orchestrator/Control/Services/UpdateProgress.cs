@@ -21,9 +21,9 @@ internal sealed class UpdateProgress
 
     /// <summary>
     /// How long a task of a new template must run before other slots follow, so that a version that crashes on start
-    /// replaces only a few tasks. A <see cref="StandbyTrial"/>, in which the old tasks keep running, takes its place.
+    /// replaces only a few tasks. With <see cref="FallbackTasks"/>, the min-ready period applies instead.
     /// </summary>
-    private static readonly TimeSpan Trial = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinRunTime = TimeSpan.FromSeconds(1);
 
     private readonly TaskPlan _plan;
     private readonly Service _service;
@@ -43,11 +43,11 @@ internal sealed class UpdateProgress
     private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
     private readonly bool _hasAllCanaries;
     private readonly RolloutRetries? _retries;
-    private readonly StandbyTrial? _standbyTrial;
+    private readonly FallbackTasks? _fallbacks;
 
     /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
     private readonly HashSet<TaskSlot>? _slotsDuringRetry;
-    private bool? _isTrialOver;
+    private bool? _hasProvenTask;
     private bool? _keepsOldTasks;
 
     /// <summary>Null if no update is in progress, or it replaces no task, or version 0.1 began it.</summary>
@@ -68,7 +68,7 @@ internal sealed class UpdateProgress
         if (Policy.FailureAction != FailureAction.Continue)
             _missingNode = GlobalTasks.ReasonToHoldUpdate(plan.State, service);
         _isOnHold = _missingNode is not null || UpdateGate.IsBlocked(plan.State, service);
-        _standbyTrial = StandbyTrial.Of(plan, service, Parallelism);
+        _fallbacks = FallbackTasks.Of(plan, service, Parallelism);
         if (_startedAt is { } began && RolloutRetries.AppliesTo(service))
             _retries = new RolloutRetries(plan, service, began, Monitor);
         if (_retries is { IsRetrying: true })
@@ -114,7 +114,7 @@ internal sealed class UpdateProgress
 
     /// <summary>
     /// The update must replace the task now. Never true for a job's task, while the update is paused, or if the task
-    /// is bound to a node that cannot run its replacement.
+    /// is pinned to a node that cannot run its replacement.
     /// </summary>
     public bool IsOutdated(ServiceTask task)
     {
@@ -129,7 +129,7 @@ internal sealed class UpdateProgress
 
     /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
     public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
-        (_standbyTrial is not null || _retries?.IsUnproven(successor) == true) && IsOutdated(old) && !StopsFirst(old);
+        (_fallbacks is not null || _retries?.IsUnproven(successor) == true) && IsOutdated(old) && !StopsFirst(old);
 
     /// <summary>The old task is restarted although it has a successor, which may be retried for minutes.</summary>
     public bool OutlastsRetry(ServiceTask old, ServiceTask successor) =>
@@ -200,7 +200,7 @@ internal sealed class UpdateProgress
     /// <summary>The task has the pre-update template, so it wins over one of a failed or superseded update.</summary>
     public bool IsProven(ServiceTask task) =>
         _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
-        && (UpdateTrials.AppliesTo(_service.Spec)
+        && (MinReadyPeriods.AppliesTo(_service.Spec)
             || (CanarySplit.IsCanaryStage(_service) && CanarySplit.IsRequested(_service.Spec)));
 
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
@@ -244,16 +244,16 @@ internal sealed class UpdateProgress
             return false;
         if (!task.Status.IsServing || _retries?.IsUnproven(task) == true)
             return true;
-        if (_standbyTrial?.AllowsNextSlot(task.SlotKey) == false)
+        if (_fallbacks?.AllowsNextSlot(task.SlotKey) == false)
             return true;
-        var delay = Policy.Delay >= Trial || _standbyTrial is not null || IsTrialOver ? Policy.Delay : Trial;
+        var delay = Policy.Delay >= MinRunTime || _fallbacks is not null || HasProvenTask ? Policy.Delay : MinRunTime;
         return IsNew(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
     }
 
-    /// <summary>A new task has passed the trial, or no update runs, or the monitor period is shorter.</summary>
-    private bool IsTrialOver => _isTrialOver ??= _status is not { State: UpdateState.Updating } || Monitor < Trial
-        || _plan.Active.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
-            && task.Status.IsServing && task.RunningSince + Trial <= _plan.Now);
+    /// <summary>A new task has run long enough, or no update runs, or the monitor period is shorter.</summary>
+    private bool HasProvenTask => _hasProvenTask ??= _status is not { State: UpdateState.Updating }
+        || Monitor < MinRunTime || _plan.Active.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
+            && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now);
 
     private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
         && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
@@ -265,7 +265,7 @@ internal sealed class UpdateProgress
         && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
         && !_plan.Active.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey);
 
-    /// <summary>The task is bound to a node that accepts no task of the new template.</summary>
+    /// <summary>The task is pinned to a node that accepts no task of the new template.</summary>
     private bool IsNodeBlocked(ServiceTask task) => NodeFitness.IsNodeBlocked(_plan.State, task)
         || (task.PinnedNode is { } only
             && PlacementFit.RejectionOf(_plan.State.Node(only)!, _service.Spec) is not null);
@@ -321,14 +321,14 @@ internal sealed class UpdateProgress
             var lastFailed = LastOf(failed);
             // Members that refuse peers with other settings never become ready one at a time.
             var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
-                && !MemberServices.OthersOf(_plan.State, _service).IsEmpty;
+                && !DatabasePeers.OthersOf(_plan.State, _service).IsEmpty;
             return $"due to failure or early termination of task {lastFailed.Id}{Reason(lastFailed)}"
                 + (mayNeedPeers ? $". {UpdateTogether}" : "");
         }
         if (_status.State == UpdateState.Updating && Policy.Parallelism > 0
-            && MemberOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value) is { } member
+            && PeerOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value) is { } peer
             && _plan.Active.Any(task => task.Status.IsServing && !_upToDate.Includes(task)))
-            return $"due to failure of the update of {member.Spec.Name}, which has the same image. {UpdateTogether}";
+            return $"due to failure of the update of {peer.Spec.Name}, which has the same image. {UpdateTogether}";
         return null;
     }
 
@@ -436,7 +436,7 @@ internal sealed class UpdateProgress
     {
         if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
             return false;
-        var hasOutlastedMonitor = !task.Status.IsOnTrial && task.Meta.UpdatedAt - task.RunningSince >= Monitor;
+        var hasOutlastedMonitor = !task.Status.AwaitsMinReady && task.Meta.UpdatedAt - task.RunningSince >= Monitor;
         // A pod that restarts in place never ends.
         if (task is { Status.Restarts: > 0, Suspension: null } && !hasOutlastedMonitor)
             return true;
@@ -476,6 +476,6 @@ internal sealed class UpdateProgress
 
     private Change SetStatus(UpdateStatus status) => Change.Update(_service with
     {
-        Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = FormatRules.ToStore(status, _plan.State.Level),
+        Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = FormatRules.ToStore(status, _plan.State.Format),
     });
 }

@@ -20,9 +20,9 @@ public sealed class DeploymentController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
-        if (state.Level < Formats.Version05)
+        if (state.Format < Formats.Version05)
             return [];
-        if (change.Keys is null || before.Level < Formats.Version05)
+        if (change.Keys is null || before.Format < Formats.Version05)
         {
             var all = state.Services.Values.Select(KeyOf).OfType<string>()
                 .Union(state.All(StoredKinds.StackRevisions).Values.Select(KeyOf).OfType<string>()).ToList();

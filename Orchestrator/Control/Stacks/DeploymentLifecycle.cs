@@ -66,7 +66,7 @@ public static class DeploymentLifecycle
     public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack)
     {
         var state = context.State;
-        if (state.Level < Formats.Version05 || new StackRevisions(state, stack).Open is not null)
+        if (state.Format < Formats.Version05 || new StackRevisions(state, stack).Open is not null)
             return state;
         return StateStore.After(state, new() { Changes = SyncHistory(context, stack) }, out _)!.In(state.Scope!);
     }

@@ -14,11 +14,11 @@ public static class IgnoredHostAccess
     /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
     public static DateTimeOffset? Until(StateSnapshot state)
     {
-        if (state.Level >= Formats.DataSafety)
+        if (state.Format >= Formats.DataSafety)
             return state.Cluster?.HostAccessIgnoredUntil;
         // Version 0.3 left only this label as evidence that it upgraded the cluster.
         var isUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
-        return state.Level < Formats.Teams || isUpgraded
+        return state.Format < Formats.Teams || isUpgraded
             ? state.Unscoped.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
             : null;
     }
@@ -29,7 +29,7 @@ public static class IgnoredHostAccess
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)
             return AgentAbilities.None;
-        var isAllowed = state.Level >= Formats.Teams && state.Nodes.Values.Any(node =>
+        var isAllowed = state.Format >= Formats.Teams && state.Nodes.Values.Any(node =>
             node.Description.Abilities.HasFlag(requested) && PlacementFit.Allows(node, service.Spec));
         return isAllowed ? AgentAbilities.None : requested & ~HostAccessSetting.RequiredBy(service.Spec.Labels);
     }

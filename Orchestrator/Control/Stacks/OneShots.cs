@@ -99,7 +99,7 @@ public static class OneShots
     /// <summary>Adds that wait to the changes that update one service, such as those of a deploy webhook.</summary>
     public static ImmutableArray<Change> Protect(StateSnapshot state, Service old, ImmutableArray<Change> changes)
     {
-        if (state.Level < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
+        if (state.Format < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
             return changes;
         foreach (var change in Protect(state.In(old.Namespace), after.In(old.Namespace), stack))

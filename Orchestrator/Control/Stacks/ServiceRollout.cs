@@ -72,7 +72,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
     /// <summary>How long a task must run to count as stable. An update has applied the monitor period itself.</summary>
-    private TimeSpan TrialTime =>
+    private TimeSpan MinRunTime =>
         (IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null)
         && service.UpdateStatus is null && Monitor > StableTime
             ? Monitor
@@ -101,7 +101,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             || _state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task)))
             return new(RolloutStage.Pending, OneShotReason ?? "");
         var stableAt = Tasks.Where(task => task.Status.IsServing)
-            .Max(task => HasCrashed(task) ? ProvenAt(task) : task.RunningSince + TrialTime);
+            .Max(task => HasCrashed(task) ? ProvenAt(task) : task.RunningSince + MinRunTime);
         if (stableAt > context.Now)
             return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
         var isComplete = service.Spec.Mode.IsPerNode

@@ -76,7 +76,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public StackRevision Record(StackRevision revision)
     {
         var current = Objects.RecordIn(revision, revision.Deployment?.Removals);
-        return state.Level < Formats.Version05 ? current : DeployedImages.Record(current, LastClosed, All);
+        return state.Format < Formats.Version05 ? current : DeployedImages.Record(current, LastClosed, All);
     }
 
     /// <summary>The closed revisions, plus a new one if the current state differs from the last of them.</summary>
@@ -127,7 +127,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
             && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
-        StackRevision Tracked(StackRevision revision) => state.Level < Formats.Version05
+        StackRevision Tracked(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.Tracked(
                 revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);

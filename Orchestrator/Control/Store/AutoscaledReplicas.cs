@@ -8,7 +8,7 @@ public static class AutoscaledReplicas
 {
     /// <summary>Null unless the service is autoscaled. Versions before 0.3 store the label, but ignore it.</summary>
     public static AutoscalePolicy? PolicyOf(this StateSnapshot state, Service service) =>
-        state.Level < Formats.Usage ? null : AutoscaleOptions.Of(service.Spec);
+        state.Format < Formats.Usage ? null : AutoscaleOptions.Of(service.Spec);
 
     /// <summary>Null until the autoscaler has something to record.</summary>
     public static AutoscaleRecord? AutoscalerOf(this StateSnapshot state, ServiceId service) =>
@@ -30,7 +30,7 @@ public static class AutoscaledReplicas
     /// <param name="old">null for a new service</param>
     public static ServiceSpec ToStore(StateSnapshot state, Service? old, ServiceSpec spec, bool isRollback = false)
     {
-        if (state.Level < Formats.Usage || AutoscaleOptions.Of(spec) is not { } policy)
+        if (state.Format < Formats.Usage || AutoscaleOptions.Of(spec) is not { } policy)
             return spec;
         if (old is not null && state.PolicyOf(old) is not null)
             return With(spec, old.Spec.Mode.Replicas);

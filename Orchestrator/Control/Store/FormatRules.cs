@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Store;
 
 /// <summary>
 /// The storage format that a transaction needs. During an upgrade, managers write only what the oldest one can read.
-/// Newer formats are rejected until the state's <see cref="StateSnapshot.Level"/> has risen. Pure.
+/// Newer formats are rejected until the state's <see cref="StateSnapshot.Format"/> has risen. Pure.
 /// </summary>
 public static class FormatRules
 {
@@ -20,12 +20,12 @@ public static class FormatRules
     }
 
     /// <summary>While a manager runs version 0.4 or earlier, the reason is stored only in the message.</summary>
-    internal static UpdateStatus ToStore(UpdateStatus status, int level) =>
-        level < Formats.Version05 ? status.WithMessage(status.Message) : status;
+    internal static UpdateStatus ToStore(UpdateStatus status, int format) =>
+        format < Formats.Version05 ? status.WithMessage(status.Message) : status;
 
     /// <inheritdoc cref="ToStore(UpdateStatus, int)"/>
-    public static Node ToStore(Node node, int level) =>
-        level < Formats.Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
+    public static Node ToStore(Node node, int format) =>
+        format < Formats.Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
 
     // Each rule below tests the newest format first. A format is named after a feature or version that introduced it.
 
@@ -75,13 +75,13 @@ public static class FormatRules
         _ => Formats.Volumes,
     };
 
-    internal static int OfPlacement(PlacementRecord row) => row.Home is null ? Formats.Volumes : Formats.DataSafety;
+    internal static int OfPlacement(PlacementRecord row) => row.Pin is null ? Formats.Volumes : Formats.DataSafety;
 
     internal static int OfBackupPolicy(BackupPolicy policy) => policy switch
     {
         { Checks.IsEmpty: false } => Formats.Version05,
         { Stack.Length: > 0 } or { IsAdopted: true } => Formats.DataSafety,
-        { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
+        { Settings: { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
         _ => Formats.Pods,
     };
 
@@ -89,8 +89,8 @@ public static class FormatRules
     {
         { CopiesFiles: true } or { UsesScratchService: true } or { FailedIn: not null } => Formats.Version05,
         { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => Formats.Version05,
-        { Member: not null } or { LoadsNewCopy: true } => Formats.DataSafety,
-        { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
+        { Replica: not null } or { LoadsNewCopy: true } => Formats.DataSafety,
+        { Settings: { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
         { Group.Length: > 0 } or { AcceptsData: true } or { IsAlone: true } => Formats.DataSafety,
         { ForbiddenVolumes.IsEmpty: false } or { IsOnNetworkStorage: true } => Formats.DataSafety,
         _ => Formats.Pods,
@@ -143,7 +143,7 @@ public static class FormatRules
 
     internal static int OfTask(ServiceTask task) => task switch
     {
-        { Status: { StoredDetails: not null } or { StoredTrial: not TrialKind.None } } => Formats.Version05,
+        { Status: { StoredDetails: not null } or { StoredMinReady: not MinReadyKind.None } } => Formats.Version05,
         { Status: { HasUnappliedUploads: true } or { AwaitsLongRequest: true } } => Formats.Version05,
         { Eviction.StoredCause: not StopCause.Unknown } or { Status.OutOfMemoryAt: not null } => Formats.Version05,
         { Status.Suspension.WasKilled: true } => Formats.Version05,

@@ -19,7 +19,7 @@ internal static class QueueEvents
 
     public static void EmitTask(EventBatch batch, ServiceTask task)
     {
-        if (task.Eviction is { Preemptor: not null } eviction && batch.After.Level >= Formats.Usage
+        if (task.Eviction is { Preemptor: not null } eviction && batch.After.Format >= Formats.Usage
             && batch.Before.Task(task.Id)?.Eviction?.Preemptor is null)
             batch.Add(Table.Tasks, Preempt, task.Key, Of(batch, task, task.NodeId).Add("reason", eviction.Reason));
         if (task.Nomination is { IsHold: true } hold && batch.Before.Task(task.Id)?.Nomination != hold)

@@ -28,13 +28,13 @@ internal sealed class StateBuilder
         _names = state.Names.ToBuilder();
         _volumesByNode = new(state.VolumesByNode);
         _claims = new ClaimTable(state.Claims);
-        Level = state.Level;
+        Format = state.Format;
         _contents = new ServiceContents(state.ByService, changes);
         _tasks = new TaskTable(state, _contents);
     }
 
-    /// <inheritdoc cref="StateSnapshot.Level"/>
-    public int Level { get; set; }
+    /// <inheritdoc cref="StateSnapshot.Format"/>
+    public int Format { get; set; }
 
     public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
     {
@@ -68,7 +68,7 @@ internal sealed class StateBuilder
     /// <summary>Refuses routes that conflict with others. Not for loading, which must accept what was stored.</summary>
     public Refusal? CheckRoutes(IStoreObject? old, IStoreObject value)
     {
-        if (Level < Formats.Gateway || value is not (Service or GatewaySettings))
+        if (Format < Formats.Gateway || value is not (Service or GatewaySettings))
             return null;
         var stored = (Find(Table.GatewaySettings, GatewaySettings.OnlyKey) as GatewaySettings)?.Placement;
         var gateway = stored ?? GatewayPlacement.Default;
@@ -121,7 +121,7 @@ internal sealed class StateBuilder
     public StateSnapshot Build(ulong index) => new()
     {
         Index = index,
-        Level = Level,
+        Format = Format,
         Tables = BuildTables(),
         Names = _names.ToImmutable(),
         VolumesByNode = _volumesByNode.ToImmutable(),
@@ -181,7 +181,7 @@ internal sealed class StateBuilder
     {
         if (stored is ServiceRevision revision && IsUsed(revision))
             return true;
-        var isUsedByDomain = Level >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
+        var isUsedByDomain = Format >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
             && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
         return isUsedByDomain || (Claim.On(stored) is { } prefix && _claims.HasAny(prefix));
     }

@@ -11,7 +11,7 @@ public sealed record StateImage
 {
     public const int CurrentFormat = Transaction.CurrentFormat;
 
-    /// <summary>The state's <see cref="StateSnapshot.Level"/>. A reader must support this format.</summary>
+    /// <summary>The state's <see cref="StateSnapshot.Format"/>. A reader must support this format.</summary>
     [Key(0)] public int Format { get; init; } = CurrentFormat;
 
     [Key(1)] public ImmutableArray<IStoreObject> Objects { get; init; } = [];
@@ -21,8 +21,8 @@ public sealed record StateImage
 
     public static StateImage Of(StateSnapshot state) => new()
     {
-        Format = state.Level,
-        Events = state.Level >= Formats.Events ? state.Events.ToImage() : null,
+        Format = state.Format,
+        Events = state.Format >= Formats.Events ? state.Events.ToImage() : null,
         Objects = [.. StoredKinds.All.SelectMany(kind => kind.Objects(state))],
     };
 }

@@ -33,7 +33,7 @@ public sealed class StateSnapshot
     /// The highest format of any applied log entry. Managers that support only lower formats cannot continue from here.
     /// Changes that need a higher format are proposed only after it has risen; see <see cref="Formats"/>.
     /// </summary>
-    public int Level { get; internal init; } = Formats.Lowest;
+    public int Format { get; internal init; } = Formats.Lowest;
 
     /// <summary>The <see cref="SortedMap{T}"/> of each kind, indexed by table number.</summary>
     internal ImmutableArray<object> Tables { get; init; } = EmptyTables;

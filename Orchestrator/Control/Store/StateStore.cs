@@ -79,7 +79,7 @@ public sealed class StateStore : IStateMachine
                 + $"up to {StateImage.CurrentFormat}: start the version that wrote it, or a newer one");
         var builder = new StateBuilder(StateSnapshot.Empty, image.Objects.Length)
         {
-            Level = Math.Max(image.Format, Formats.Lowest),
+            Format = Math.Max(image.Format, Formats.Lowest),
         };
         if (builder.Load(image.Objects) is { } refusal)
             throw new InvalidDataException($"snapshot {index} is not consistent: {refusal.Kind} {refusal.Subject}");
@@ -134,7 +134,7 @@ public sealed class StateStore : IStateMachine
         StateSnapshot state, ulong index, Transaction transaction, out Refusal? refusal)
     {
         var builder = new StateBuilder(state, transaction.Changes.Length);
-        builder.Level = Math.Max(builder.Level, transaction.Format);
+        builder.Format = Math.Max(builder.Format, transaction.Format);
         foreach (var change in transaction.Changes)
             if ((refusal = Check(builder, change, index, out var stored)) is not null
                 || (refusal = ApplyChange(builder, change, stored, index)) is not null)

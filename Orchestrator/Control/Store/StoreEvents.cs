@@ -11,7 +11,7 @@ internal static class StoreEvents
     {
         var at = TimeOf(before.Events, transaction);
         // Version 0.1 has recorded no events, so all managers restart the log here to stay identical.
-        if (before.Level < Formats.Events && after.Level >= Formats.Events && before.Cluster is not null)
+        if (before.Format < Formats.Events && after.Format >= Formats.Events && before.Cluster is not null)
             return EventLog.After(after.Index, at);
         var batch = new EventBatch(before, after, at);
         foreach (var change in FinalChanges(transaction))

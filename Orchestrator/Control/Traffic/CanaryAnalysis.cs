@@ -72,7 +72,7 @@ public static class CanaryAnalysis
         [
             Change.Update(service with
             {
-                Meta = service.Meta.Touched(now), UpdateStatus = FormatRules.ToStore(next, state.Level),
+                Meta = service.Meta.Touched(now), UpdateStatus = FormatRules.ToStore(next, state.Format),
             }),
         ];
     }

@@ -11,37 +11,37 @@ internal enum LocalDataKind
     HostFiles,
 
     /// <summary>Data that the cluster does not track. A replacement may start elsewhere without it.</summary>
-    Unbound,
+    Untracked,
 
     /// <summary>A local volume, or a relative bind mount that pins the task to the node, even if read-only.</summary>
-    Bound,
+    Pinned,
 }
 
 /// <summary>The definition of "this task has local data". Pure.</summary>
 public static class LocalData
 {
     /// <summary>The task's replacement would wait for its node, or start elsewhere without the data.</summary>
-    public static bool Has(StateSnapshot state, ServiceTask task) => KindOf(state, task) >= LocalDataKind.Unbound;
+    public static bool Has(StateSnapshot state, ServiceTask task) => KindOf(state, task) >= LocalDataKind.Untracked;
 
     internal static LocalDataKind KindOf(StateSnapshot state, ServiceTask task) => KindOn(state, task, task.NodeId);
 
-    /// <param name="node">null for a task without a node, which is never bound</param>
+    /// <param name="node">null for a task without a node, which is never pinned</param>
     internal static LocalDataKind KindOn(StateSnapshot state, ServiceTask task, NodeId? node)
     {
         var spec = state.SpecOf(task);
         if (!spec.Template.HasMounts())
             return LocalDataKind.None;
-        if (node is { } id && (PathHomes.Of(state, spec)?.NodeId == id
+        if (node is { } id && (HostPathPins.Of(state, spec)?.NodeId == id
             || VolumeMounts.Of(state, task).Any(mount => mount.IsLocalOn(state.Node(id)))))
-            return LocalDataKind.Bound;
+            return LocalDataKind.Pinned;
         return spec.Template.AllMounts().Max(KindOf);
     }
 
     private static LocalDataKind KindOf(Mount mount) => mount.Type switch
     {
-        MountType.Bind => mount.ReadOnly ? LocalDataKind.HostFiles : LocalDataKind.Unbound,
+        MountType.Bind => mount.ReadOnly ? LocalDataKind.HostFiles : LocalDataKind.Untracked,
         MountType.Volume when mount.Source.Length == 0 || mount.IsScratch() => LocalDataKind.None,
-        MountType.Volume => VolumeDrivers.IsRemote(mount.Volume?.Driver) ? LocalDataKind.None : LocalDataKind.Unbound,
+        MountType.Volume => VolumeDrivers.IsRemote(mount.Volume?.Driver) ? LocalDataKind.None : LocalDataKind.Untracked,
         MountType.Tmpfs => LocalDataKind.None,
     };
 }

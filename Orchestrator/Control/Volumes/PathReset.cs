@@ -5,60 +5,60 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Decides <c>volume reset</c> for a host path and all paths below it. Binding a path pins the services that mount it
-/// to one node, their home. Pure: each method returns the changed rows, one for each service.
+/// Decides <c>volume reset</c> for a host path and all paths below it. Pinning a path keeps the services that mount it
+/// on one node. Pure: each method returns the changed rows, one for each service.
 /// </summary>
 /// <param name="state">the view of the namespace</param>
 /// <param name="path">normalized</param>
 public sealed class PathReset(StateSnapshot state, string ns, string path, DateTimeOffset now)
 {
-    /// <summary>Also binds services that mount the path and have no binding yet.</summary>
-    public List<PlacementRecord> BindTo(Node node)
+    /// <summary>Also pins services that mount the path and have no pin yet.</summary>
+    public List<PlacementRecord> PinTo(Node node)
     {
-        var all = NewBindings(node).UnionBy(PathHomes.RecordsIn(state, ns), row => row.Key).ToList();
+        var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), row => row.Key).ToList();
         var matching = Matching(all);
         // Copies on several nodes hold different data, so only the unavailable ones are replaced.
-        if (matching.DistinctBy(row => row.Home!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
+        if (matching.DistinctBy(row => row.Pin!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
             matching = matching.FindAll(IsLost);
-        var rows = PathHomes.WithSharers(matching, all);
+        var rows = HostPathPins.WithSharers(matching, all);
         foreach (var service in rows.Select(row => state.ServiceNamed(row.DisplayName)).OfType<Service>())
             RequireStopped(service, node);
-        return rows.ConvertAll(row => row with { Home = row.Home!.ConfirmedOn(node) });
+        return rows.ConvertAll(row => row with { Pin = row.Pin!.ConfirmedOn(node) });
 
-        bool IsLost(PlacementRecord row) => VolumeFailover.IsLost(state.Node(row.Home!.NodeId));
+        bool IsLost(PlacementRecord row) => VolumeFailover.IsLost(state.Node(row.Pin!.NodeId));
     }
 
-    /// <summary>The next deployment binds the path again.</summary>
-    public List<PlacementRecord> Unbind()
+    /// <summary>The next deployment pins the path again.</summary>
+    public List<PlacementRecord> Unpin()
     {
-        var rows = Matching(PathHomes.RecordsIn(state, ns));
+        var rows = Matching(HostPathPins.RecordsIn(state, ns));
         if (rows.Find(row => state.ServiceNamed(row.DisplayName) is not null) is { } used)
             throw StorageException.InUse(
                 $"path {path} belongs to service {used.DisplayName}: choose its new node with --node");
         return rows.ConvertAll(row =>
         {
-            var kept = row.Home!.Paths.RemoveAll(item => MountSources.Overlap(item.Source, path));
-            return row with { Nodes = [], Home = kept.IsEmpty ? null : row.Home with { Paths = kept } };
+            var kept = row.Pin!.Paths.RemoveAll(item => MountSources.Overlap(item.Source, path));
+            return row with { Nodes = [], Pin = kept.IsEmpty ? null : row.Pin with { Paths = kept } };
         });
     }
 
     private List<PlacementRecord> Matching(IEnumerable<PlacementRecord> rows)
     {
-        var matching = rows.Where(row => row.Home!.Overlaps(path)).ToList();
+        var matching = rows.Where(row => row.Pin!.Overlaps(path)).ToList();
         return matching.Count > 0
             ? matching
             : throw StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
     }
 
-    private IEnumerable<PlacementRecord> NewBindings(Node node) =>
+    private IEnumerable<PlacementRecord> NewPins(Node node) =>
         from service in state.Services.Values
-        where PathHomes.Of(state, service.Spec) is null
+        where HostPathPins.Of(state, service.Spec) is null
         let user = new ServicePaths(
-            service.Spec, PathHomes.HostPathsOf(service.Spec).Where(item => MountSources.Overlap(item.Source, path)))
+            service.Spec, HostPathPins.HostPathsOf(service.Spec).Where(item => MountSources.Overlap(item.Source, path)))
         where user is { Paths.IsEmpty: false, AllowsFailover: false, NeedsSeveralNodes: false }
         select PlacementRecords.RowOf(state, service.Spec, now) with
         {
-            Home = new PathHome { NodeId = node.Id, Paths = user.Paths },
+            Pin = new HostPathPin { NodeId = node.Id, Paths = user.Paths },
         };
 
     /// <summary>Data that a task writes after the user has copied the path would be lost.</summary>

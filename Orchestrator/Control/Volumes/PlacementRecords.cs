@@ -20,15 +20,15 @@ public static class PlacementRecords
         SortedDictionary<string, PlacementRecord>? rows = null;
         foreach (var task in tasks)
         {
-            if (!state.Placements.IsEmpty && PathHomes.StoredFor(state, state.SpecOf(task)) is not null)
-                PathHomes.UpdateFrom(state, task, rows ??= new(StringComparer.Ordinal));
+            if (!state.Placements.IsEmpty && HostPathPins.StoredFor(state, state.SpecOf(task)) is not null)
+                HostPathPins.UpdateFrom(state, task, rows ??= new(StringComparer.Ordinal));
             if (task.PinnedNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
                 continue;
             var spec = state.SpecOf(task);
             if (!spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData))
                 continue;
             rows ??= new(StringComparer.Ordinal);
-            var name = PathHomes.KeyOf(spec);
+            var name = HostPathPins.KeyOf(spec);
             rows[name] = With(task, rows.GetValueOrDefault(name) ?? RowOf(state, spec, now));
         }
         return rows is null ? [] : Changes(state, rows.Values, now);
@@ -36,8 +36,8 @@ public static class PlacementRecords
 
     /// <summary>The stored record, or a new one.</summary>
     public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
-        state.Placements.GetValueOrDefault(PathHomes.KeyOf(spec))
-        ?? new PlacementRecord { ServiceName = PathHomes.KeyOf(spec), Meta = ObjectMeta.New(now) };
+        state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
+        ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
     /// <summary>Records the task's node. A late report from a replaced task does not overwrite the slot.</summary>
     private static PlacementRecord With(ServiceTask task, PlacementRecord row)
@@ -62,7 +62,7 @@ public static class PlacementRecords
                 yield return Change.Create(row);
             }
             else if (!stored.Nodes.SequenceEqual(row.Nodes) || now - stored.Meta.UpdatedAt > RefreshAfter
-                || !(stored.Home?.IsSameAs(row.Home) ?? row.Home is null))
+                || !(stored.Pin?.IsSameAs(row.Pin) ?? row.Pin is null))
                 yield return Change.Update(row with { Meta = row.Meta.Touched(now) });
         if (excess <= 0)
             yield break;

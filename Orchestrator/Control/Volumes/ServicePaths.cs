@@ -8,7 +8,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
 {
     public ServiceSpec Spec => spec;
 
-    public string Key { get; } = PathHomes.KeyOf(spec);
+    public string Key { get; } = HostPathPins.KeyOf(spec);
 
     public ImmutableArray<ProjectPath> Paths { get; } = [.. paths];
 
@@ -59,7 +59,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
     /// <param name="absolute">for each source, the host names of the nodes where it has content</param>
     public ServicePaths WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
     {
-        var mounted = PathHomes.HostPathsOf(spec)
+        var mounted = HostPathPins.HostPathsOf(spec)
             .Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes).ToList();
         return new(spec, Paths.UnionBy(mounted, path => path.Source))
         {

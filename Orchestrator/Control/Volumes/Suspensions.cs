@@ -79,7 +79,7 @@ public static class Suspensions
             .SelectMany(sharer => WithSharers(state, sharer)).Prepend(task);
 
     private static bool CanSuspend(StateSnapshot state, ServiceTask task) =>
-        state.Level >= Formats.DataSafety && task.Desired == TaskState.Running && IsStaying(task) && HasStarted(task)
+        state.Format >= Formats.DataSafety && task.Desired == TaskState.Running && IsStaying(task) && HasStarted(task)
         && state.Node(task.NodeId!.Value) is { IsDown: false } node && AreSupportedBy(node);
 
     /// <summary>The main container has run, so a pod's init containers are done.</summary>

@@ -16,7 +16,7 @@ internal static class Tombstones
     public static Change[] Add(
         StateSnapshot state, VolumeDraft draft, string name, string requestId, DateTimeOffset now)
     {
-        if (state.Level < Formats.Version05)
+        if (state.Format < Formats.Version05)
             return [];
         Node[] nodes =
         [

@@ -79,7 +79,7 @@ public sealed class VolumeController : IController
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
             DecideFor(state, draft, volume, node);
-        Change[] changes = [.. draft.Changes, .. PathHomes.AfterRejoin(state, node)];
+        Change[] changes = [.. draft.Changes, .. HostPathPins.AfterRejoin(state, node)];
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 

@@ -55,7 +55,7 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
 
     public Volume WithNextGeneration(Volume volume)
     {
-        if (state.Level < Formats.DataSafety)
+        if (state.Format < Formats.DataSafety)
             return volume;
         var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
         var last = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();

@@ -28,9 +28,9 @@ public static class VolumeFailover
 
     /// <summary>The task's volumes or bind mounts pin its replacement to the same node.</summary>
     public static bool IsPinnedByData(StateSnapshot state, ServiceTask task) =>
-        LocalData.KindOf(state, task) == LocalDataKind.Bound && Of(state, task.ServiceId) == FailoverPolicy.Never;
+        LocalData.KindOf(state, task) == LocalDataKind.Pinned && Of(state, task.ServiceId) == FailoverPolicy.Never;
 
-    public static bool IsClusterDefault(StateSnapshot state) => state.Level < Formats.Volumes
+    public static bool IsClusterDefault(StateSnapshot state) => state.Format < Formats.Volumes
         || ServiceOptions.VolumeFailover.Read(state.Cluster?.Spec.Labels);
 
     /// <param name="node">null: it was removed</param>

@@ -12,7 +12,7 @@ public static class VolumeProgress
     /// <param name="reported">tasks with their new statuses</param>
     public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> reported, DateTimeOffset now)
     {
-        if (state.Level < Formats.Volumes)
+        if (state.Format < Formats.Volumes)
             return [];
         var draft = new VolumeDraft(state, now);
         var neverCreated = new HashSet<TaskId>();

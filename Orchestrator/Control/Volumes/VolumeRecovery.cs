@@ -132,7 +132,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     /// <summary>A removal in a restored state may be that of an older volume with the same name.</summary>
     private bool Removes(Volume row, Volume copy) =>
-        row.Removal.Length > 0 && (row.Id == copy.Id || state.Level < Formats.Version05);
+        row.Removal.Length > 0 && (row.Id == copy.Id || state.Format < Formats.Version05);
 
     /// <summary>
     /// Rows that were already stale when they were recorded do not count: the source of a failover becomes stale after

@@ -2,7 +2,7 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Records a new copy (a volume on one node) while a move or a restore fills it, and then switches the volume name to
-/// it. Tasks use only active copies, never stale ones. A hold reserves the copies meanwhile. Pure.
+/// it, keeping the data identity (lineage). Tasks use only active copies. A hold reserves the copies meanwhile. Pure.
 /// </summary>
 internal static class VolumeSwitch
 {

@@ -51,7 +51,7 @@ public static class LabelNames
     /// <summary>
     /// <c>TASK/NAME</c>, on a pod's containers except the main one. The task ID keeps an image from forging it.
     /// </summary>
-    public const string Member = "swarmnet.task.member";
+    public const string PodContainer = "swarmnet.task.member";
 
     /// <summary>The namespace of a task. Always set, so that neither a spec nor an image can supply it.</summary>
     public const string Namespace = "swarmnet.namespace";
@@ -87,7 +87,7 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
-        DiskPressure, Namespace, Service, Member, MemoryPressure, Inert, VolumeDiskPressure,
+        DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Inert, VolumeDiskPressure,
     ];
 }
 

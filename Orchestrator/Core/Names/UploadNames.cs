@@ -9,7 +9,7 @@ public static class UploadNames
     /// </summary>
     public const string Target = "swarmnet.files:";
 
-    /// <summary>On a volume or secret: the project path that it stands for, such as <c>./data</c>.</summary>
+    /// <summary>On a volume or secret: the project path that it replaces, such as <c>./data</c>.</summary>
     public const string PathLabel = "swarmnet.path";
 
     /// <summary>Describes a volume's last upload. It is a file in the volume, so moves and backups keep it.</summary>

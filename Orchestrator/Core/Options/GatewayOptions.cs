@@ -65,7 +65,7 @@ public static class GatewayOptions
         Help = "Redirect HTTP requests to HTTPS",
     };
 
-    /// <summary>An empty <see cref="HttpRoute.RedirectTo"/> stands for the service's first domain.</summary>
+    /// <summary>An empty <see cref="HttpRoute.RedirectTo"/> means the service's first domain.</summary>
     public static readonly ServiceOption<ImmutableArray<HttpRoute>> Redirects = new(
         "swarmnet.domain.redirect", ItemList("host", ParseRedirect, "HOST[=TARGET_HOST]", MaxDomains) with
         {

@@ -34,9 +34,9 @@ public static class LabelWarnings
             .Where(label => ServiceOptions.Find(label) is not { AllowedOnContainer: true }
                 && spec.Labels.GetValueOrDefault(label) != container[label])
             .Select(label => Warning("container", label, ServiceLabels));
-        var podWarnings = spec.Template.PodContainers().SelectMany(member => Candidates(member.Container.Labels)
-            .Where(label => member.Options.GetValueOrDefault(label) != member.Container.Labels[label])
-            .Select(label => $"container {member.Name}: " + (PerContainerOptions.Contains(label)
+        var podWarnings = spec.Template.PodContainers().SelectMany(item => Candidates(item.Container.Labels)
+            .Where(label => item.Options.GetValueOrDefault(label) != item.Container.Labels[label])
+            .Select(label => $"container {item.Name}: " + (PerContainerOptions.Contains(label)
                 ? $"container label {label} has no effect: set it as an option of the container"
                 : Warning("container", label, ServiceLabels))));
         return serviceWarnings.Concat(containerWarnings).Concat(podWarnings).Take(MaxWarnings)

@@ -50,9 +50,9 @@ public static class OptionRules
             required |= option.ReplacesTasks ? option.RequiredAbility : AgentAbilities.None;
         foreach (var option in Active(current))
             required |= option.ReplacesTasks ? AgentAbilities.None : option.RequiredAbility;
-        foreach (var member in revision.Template.PodContainers())
-            foreach (var option in Active(revision.ViewOf(member)))
-                required |= member.Options.ContainsKey(option.Label) ? option.RequiredAbility : AgentAbilities.None;
+        foreach (var container in revision.Template.PodContainers())
+            foreach (var option in Active(revision.ViewOf(container)))
+                required |= container.Options.ContainsKey(option.Label) ? option.RequiredAbility : AgentAbilities.None;
         return required;
     }
 

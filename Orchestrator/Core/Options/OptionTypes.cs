@@ -12,7 +12,7 @@ public static class OptionTypes
     public static OptionType<bool> Switch { get; } =
         Choice([("true", true), ("false", false)]) with { FlagKind = FlagKind.Switch };
 
-    /// <summary>Null stands for <c>never</c>.</summary>
+    /// <summary>Null means <c>never</c>.</summary>
     public static OptionType<TimeSpan?> DurationOrNever { get; } = new("never|duration", text =>
         text == Never ? new(null)
         : DurationSyntax.TryParse(text, out var duration) ? new(duration)

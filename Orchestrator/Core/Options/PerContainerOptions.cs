@@ -29,7 +29,7 @@ public static class PerContainerOptions
 
     /// <summary>The service's labels as they apply to an init container or sidecar.</summary>
     public static ImmutableSortedDictionary<string, string> LabelsOf(
-        ImmutableSortedDictionary<string, string> serviceLabels, PodContainer member) => serviceLabels
+        ImmutableSortedDictionary<string, string> serviceLabels, PodContainer podContainer) => serviceLabels
         .RemoveRange(serviceLabels.Keys.Where(label => Contains(label) || ServiceOptions.Primary.HasLabel(label)))
-        .SetItems(member.Options);
+        .SetItems(podContainer.Options);
 }

@@ -93,7 +93,7 @@ internal sealed partial class RoleLoop(
             return (copy, null);
         }
         var log = context.Paths.Log;
-        if (!RaftStorage.HasMember(log))
+        if (!RaftStorage.HasPodContainer(log))
         {
             LogMissing(logger, log);
             return (state, null);

@@ -7,11 +7,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Builds the transaction that raises the Raft log format (the level) and migrates the data. Pure.</summary>
+/// <summary>Builds the transaction that raises the cluster's format version and migrates the data. Pure.</summary>
 internal static class FormatMigration
 {
     /// <param name="network">the ID for the ingress network, if the migration creates it</param>
-    public static Transaction To(int level, StateSnapshot state, NetworkId network, DateTimeOffset now)
+    public static Transaction To(int target, StateSnapshot state, NetworkId network, DateTimeOffset now)
     {
         var (cluster, changes) = (state.Cluster!, new List<Change>());
         if (Reaches(Formats.Networks))
@@ -30,15 +30,15 @@ internal static class FormatMigration
         }
         if (Reaches(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } until)
             cluster = cluster with { HostAccessIgnoredUntil = until };
-        if (Reaches(Formats.DataSafety) && level >= Formats.Version05)
+        if (Reaches(Formats.DataSafety) && target >= Formats.Version05)
             changes.AddRange(
                 from provider in state.All(StoredKinds.IdentityProviders).Values
                 where !provider.Scopes.IsEmpty
                 select Change.Update(provider with { AddsOfflineScope = true }));
         if (!ReferenceEquals(cluster, state.Cluster))
             changes.Insert(0, Change.Update(cluster));
-        return new Transaction { Format = level, Changes = [.. changes] };
+        return new Transaction { Format = target, Changes = [.. changes] };
 
-        bool Reaches(int format) => state.Level < format && level >= format;
+        bool Reaches(int format) => state.Format < format && target >= format;
     }
 }

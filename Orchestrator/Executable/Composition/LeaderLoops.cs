@@ -43,7 +43,7 @@ internal sealed class LeaderLoops
     private readonly RaftNode _node;
     private readonly HistoryStore _history;
     private readonly FencedProposer _fenced;
-    private readonly LevelGuard _proposer;
+    private readonly FormatGuard _proposer;
     private readonly HostContext _context;
     private volatile ControllerLoop? _autoscaler;
 
@@ -55,7 +55,7 @@ internal sealed class LeaderLoops
     {
         (_leadership, _store, _node, _history, _context) = (leadership, store, node, history, context);
         _fenced = new FencedProposer(node, leadership);
-        _proposer = new LevelGuard(store, _fenced);
+        _proposer = new FormatGuard(store, _fenced);
         var localProbe = new DataPathProbe(context.Time);
         Dispatcher = new Dispatcher(
             new DispatchingContext(store, _proposer, context.Time, context.Ids)
@@ -132,7 +132,7 @@ internal sealed class LeaderLoops
         loops.Start("dispatcher", Dispatcher.RunAsync);
         loops.Start("managers", new ManagerLoop(
             _node, _store, _proposer, _context.Logging.For("Managers.ManagerLoop")).RunAsync);
-        loops.Start("level", CreateLevelLoop().RunAsync);
+        loops.Start("level", CreateFormatUpgradeLoop().RunAsync);
         loops.Start("ca", new CaRotationLoop(
             _store, _proposer, _context.Time, _context.Logging.For("Managers.CaRotationLoop")).RunAsync);
         loops.Start("ca expiry", new CaExpiryLoop(
@@ -208,8 +208,8 @@ internal sealed class LeaderLoops
         },
         _context.Logging.For("Certificates.CertificateLoop"));
 
-    private LevelLoop CreateLevelLoop() => new(
+    private FormatUpgradeLoop CreateFormatUpgradeLoop() => new(
         _node, _store, _fenced,
-        (state, level) => FormatMigration.To(level, state, new NetworkId(_context.Ids.Next()), _context.Now),
+        (state, format) => FormatMigration.To(format, state, new NetworkId(_context.Ids.Next()), _context.Now),
         _context.Logging.For("Managers.LevelLoop"));
 }

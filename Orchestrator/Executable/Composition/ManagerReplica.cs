@@ -59,7 +59,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             });
         Keys = new KeyReconciler(store, Node, context.Seal, context.Logging.For("Roles.KeyFollower"));
         History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));
-        Proposer = new LevelGuard(store, Node);
+        Proposer = new FormatGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.For("Managers.GroupAdmission"));
         _joiner = new GroupJoiner(

@@ -102,7 +102,7 @@ internal sealed class RunningNode : IAsyncDisposable
             Managers = node.Manager is { } manager ? [manager.LocalAddress] : [.. node.State.Managers],
             LocalManager = node.Manager?.LocalAddress,
             BootstrapManagers = [.. node.Manager?.Replica.OtherManagers ?? [], .. node.State.Managers],
-            GuestSocket = Path.Combine(context.Paths.Networks, HelperOptions.GuestFile),
+            AttachSocket = Path.Combine(context.Paths.Networks, HelperOptions.AttachSocketFile),
             NodeRemoved = events.Removed,
             Seal = context.Seal,
             MayTrust = roots => membership?.Manager?.Replica.Keys.HasStored(roots) ?? true,

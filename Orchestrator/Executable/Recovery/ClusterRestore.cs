@@ -38,7 +38,7 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
             var image = RecordSerializer.Deserialize<BackupImage>(content);
             var state = image.Restore();
             var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
-            if (state.Level < Transaction.CurrentFormat)
+            if (state.Format < Transaction.CurrentFormat)
             {
                 // The first transaction has the current format, so the leader would not migrate the state.
                 var migration = FormatMigration.To(

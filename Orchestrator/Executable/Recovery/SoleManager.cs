@@ -23,7 +23,7 @@ internal static class SoleManager
             .Append(manager);
         var isRestore = state.Node(manager.Id) is null;
         // A node may have volumes that the backup lacks, so tasks with volumes wait until it has reported them.
-        if (isRestore && state.Level >= Formats.DataSafety)
+        if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.MarkUnreported);
         // A volume that a hold (a lock) marked as incomplete may have the current data now, so the hold is removed.
         var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);

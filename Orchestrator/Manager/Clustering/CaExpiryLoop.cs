@@ -19,7 +19,7 @@ internal sealed partial class CaExpiryLoop(
     public async Task<NextStep> CheckAsync(CancellationToken ct)
     {
         var now = time.GetUtcNow();
-        if (store.Current is not { Level: >= Formats.Teams, Cluster: { } cluster }
+        if (store.Current is not { Format: >= Formats.Teams, Cluster: { } cluster }
             || CaRotations.BeginIfExpiring(cluster, now, ids) is not { } next)
             return new(Period);
         var change = Change.Update(next with { Meta = next.Meta.Touched(now) });

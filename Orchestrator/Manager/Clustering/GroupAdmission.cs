@@ -79,7 +79,7 @@ internal sealed partial class GroupAdmission(
             throw new RefusedException(403, $"member {joining.Id} is node {known.Node}, but the certificate belongs to "
                 + $"node {joining.Node}");
         CheckRole(joining.Node);
-        if (request.Format < store.Current.Level)
+        if (request.Format < store.Current.Format)
             throw new RefusedException(409, TooOldMessage(status));
         // Voters may have swapped addresses. The dial-back verifies which node has the address now.
         if (known is not { Votes: true }

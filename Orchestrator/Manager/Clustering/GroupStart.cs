@@ -17,7 +17,7 @@ internal static class GroupStart
     public static async Task<NewMember?> PrepareAsync(
         string directory, GroupClient client, IEnumerable<string> managers, IdSource ids, CancellationToken ct)
     {
-        if (RaftStorage.HasMember(directory))
+        if (RaftStorage.HasPodContainer(directory))
             return null;
         var group = await client.RequestGroupAsync(managers, ct);
         return new NewMember(

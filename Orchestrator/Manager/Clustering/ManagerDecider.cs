@@ -101,7 +101,7 @@ internal sealed record ManagerView
     public bool IsDesired(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
     /// <summary>Each node with the manager role is exactly one voter, and there are no other members.</summary>
-    public bool IsSettled() =>
+    public bool IsConverged() =>
         Membership.Members.All(member => member.Votes && IsDesired(member) && !OthersOf(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
 

@@ -38,7 +38,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
             await ApplyAsync(ManagerDecider.Next(view), ct);
             if (!await WriteAddressesAsync(view, ct))
                 return NextStep.Retry;
-            if (!view.IsSettled())
+            if (!view.IsConverged())
                 return new(Period);
             return view.Membership.Members is [_] ? SingleManager : Idle;
         }

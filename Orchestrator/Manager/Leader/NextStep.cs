@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader;
 
 /// <summary>When a <see cref="WatchLoop"/> runs its next step: as soon as one of these conditions holds.</summary>
-/// <param name="OnChange">whether a change needs a step; called between steps. A new cluster level always does</param>
+/// <param name="OnChange">whether a change needs a step; called between steps. A new log format always does</param>
 /// <param name="OnEnd">tasks whose completion needs a step; the loop does not observe their exceptions</param>
 internal sealed record NextStep(
     TimeSpan? After = null, Func<StateChange, bool>? OnChange = null, IEnumerable<Task>? OnEnd = null)

@@ -24,7 +24,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         {
             for (var failures = 0; ;)
             {
-                var level = store.Current.Level;
+                var format = store.Current.Format;
                 var next = NextStep.Retry;
                 try
                 {
@@ -35,7 +35,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
                     LogNotWritten(logger, name, e.Message);
                 }
                 failures = next.IsRetry ? failures + 1 : 0;
-                if (await WaitAsync(next.IsRetry ? new(Retry.Delay(failures, 0)) : next, level, ct))
+                if (await WaitAsync(next.IsRetry ? new(Retry.Delay(failures, 0)) : next, format, ct))
                     await Task.Delay(Debounce, time, ct);
             }
         }
@@ -65,7 +65,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
     }
 
     /// <returns>whether a change has ended the wait</returns>
-    private async Task<bool> WaitAsync(NextStep next, int level, CancellationToken ct)
+    private async Task<bool> WaitAsync(NextStep next, int format, CancellationToken ct)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
         List<Task> waits = [.. next.OnEnd ?? []];
@@ -84,7 +84,8 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
             if (_changed is not { IsCompleted: true })
                 break;
             await _changed;
-            hasChanged = next.OnChange is { } needsStep && (needsStep(_watch!.Current) || store.Current.Level != level);
+            hasChanged = next.OnChange is { } needsStep
+                && (needsStep(_watch!.Current) || store.Current.Format != format);
             _changed = _watch!.MoveNextAsync().AsTask();
         }
         while (!hasChanged && !waits.Exists(wait => wait.IsCompleted));

@@ -29,7 +29,7 @@ internal sealed class ProblemLoop(
         if (_elapsed * PauseFactor > Debounce)
             await Task.Delay(_elapsed * PauseFactor < Interval ? _elapsed * PauseFactor : Interval, time, ct);
         var (state, now, start) = (store.Current, time.GetUtcNow(), time.GetTimestamp());
-        if (state.Level < Formats.Version05)
+        if (state.Format < Formats.Version05)
             return new(Interval);
         // A leader that sees no quorum is about to step down.
         var problems = ClusterProblems.Of(state, group.Status, now).RemoveAll(item => item.Kind == ProblemKind.Quorum);

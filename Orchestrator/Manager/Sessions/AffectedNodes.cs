@@ -11,8 +11,8 @@ internal static class AffectedNodes
     /// <returns>null if every node is affected</returns>
     public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change, Action<NodeId>? onNewTask = null)
     {
-        // At a higher format level, the stored nodes may have more fields.
-        if (change.Keys is not { } keys || before.Level != change.Snapshot.Level)
+        // In a higher format version, the stored nodes may have more fields.
+        if (change.Keys is not { } keys || before.Format != change.Snapshot.Format)
             return null;
         var nodes = new HashSet<NodeId>();
         foreach (var key in keys)
@@ -61,7 +61,7 @@ internal static class AffectedNodes
 
     private static bool Differs(Service old, Service now, ulong revision) =>
         TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(now, revision)
-        || PortWatch.TrialRevisionOf(old, revision) != PortWatch.TrialRevisionOf(now, revision);
+        || PortWatch.MinReadyRevisionOf(old, revision) != PortWatch.MinReadyRevisionOf(now, revision);
 
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";

@@ -20,20 +20,20 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> He
 {
     public static AssignmentView Empty { get; } = new(TaskMap.Empty, []);
 
-    /// <summary>The cluster's format level then. A higher level can change how running tasks are supervised.</summary>
-    public int Level { get; init; }
+    /// <summary>The cluster's format version then. A higher one can change how running tasks are supervised.</summary>
+    public int Format { get; init; }
 
     /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
     public SortedMap<PortWatch> Detection { get; init; } = SortedMap<PortWatch>.Empty;
 }
 
 /// <summary>A task's assignment is sent again when this changes.</summary>
-/// <param name="TrialRevision">the service's revision while a new task is on trial (like minReadySeconds in
-/// Kubernetes), so that a corrected port reaches the task; otherwise 0</param>
-internal readonly record struct PortWatch(PortDetection Mode, ulong TrialRevision)
+/// <param name="MinReadyRevision">the service's revision while a new task is in its min-ready period,
+/// so that a corrected port reaches the task; otherwise 0</param>
+internal readonly record struct PortWatch(PortDetection Mode, ulong MinReadyRevision)
 {
-    public static ulong TrialRevisionOf(Service? service, ulong template) =>
-        service is not null && UpdateTrials.AppliesTo(service, template) ? service.Revision : 0;
+    public static ulong MinReadyRevisionOf(Service? service, ulong template) =>
+        service is not null && MinReadyPeriods.AppliesTo(service, template) ? service.Revision : 0;
 }
 
 /// <summary>The tasks to send and to withdraw, and the agent's resulting view.</summary>
@@ -68,7 +68,7 @@ internal static class AssignmentDiff
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
         var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
         var (detection, outdated) = DetectionOf(view, state, tasks);
-        if (view.Level != state.Level)
+        if (view.Format != state.Format)
             outdated = outdated.Union(view.Tasks.Keys);
         if (outdated.Count > 0)
             changed = changed.Union(outdated).Order(StringComparer.Ordinal);
@@ -95,7 +95,7 @@ internal static class AssignmentDiff
                 });
             }
         }
-        var next = new AssignmentView(tasks, held) { Detection = detection, Level = state.Level };
+        var next = new AssignmentView(tasks, held) { Detection = detection, Format = state.Format };
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
     }
 
@@ -125,7 +125,7 @@ internal static class AssignmentDiff
         foreach (var (key, task) in tasks)
         {
             var mode = new PortWatch(
-                DetectionOf(state, task), PortWatch.TrialRevisionOf(state.Service(task.ServiceId), task.Revision));
+                DetectionOf(state, task), PortWatch.MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
             if (task.Status.State.IsTerminal() || mode == view.Detection.GetValueOrDefault(key))
                 continue;
             changed = changed.Add(key);
@@ -211,7 +211,7 @@ internal static class AssignmentDiff
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
             // A version 0.3 leader would replace the task, wrongly assuming that its partitioned node has stopped it.
-            ServiceLabels = state.Level >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels,
+            ServiceLabels = state.Format >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
             Restrictions = spec.Restrictions | (service?.Spec.Restrictions ?? HostRestrictions.None),
@@ -244,8 +244,8 @@ internal static class AssignmentDiff
                 ?? "",
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
             PortDetection = DetectionOf(state, task),
-            Trial = UpdateTrials.Of(state, task),
-            HasStandby = service is not null && UpdateTrials.UsesStandbys(state, service),
+            MinReady = MinReadyPeriods.Of(state, task),
+            HasFallback = service is not null && MinReadyPeriods.UsesFallbacks(state, service),
             MustListen = task.IsIsolated,
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };

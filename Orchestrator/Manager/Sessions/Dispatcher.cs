@@ -35,11 +35,11 @@ public sealed class Dispatcher
         var sessions = new SessionTable(context.Time);
         _shared = new SessionsContext(
             context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
-        Guests = new GuestAddresses(context, logger);
+        StandaloneAddresses = new StandaloneAddresses(context, logger);
         Clones = new CloneGuard(_shared);
         _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
         {
-            AfterCheck = ct => Task.WhenAll(Guests.ReleaseLostAsync(ct), Clones.ClearExpiredAsync(ct)),
+            AfterCheck = ct => Task.WhenAll(StandaloneAddresses.ReleaseLostAsync(ct), Clones.ClearExpiredAsync(ct)),
         };
         _dataPaths = new DataPathMonitor(context, _shared.Nodes);
         Admission = new Admission(context, _shared.Nodes, logger);
@@ -50,8 +50,8 @@ public sealed class Dispatcher
 
     internal Admission Admission { get; }
 
-    /// <summary>The addresses of standalone containers (guests) on cluster networks.</summary>
-    internal GuestAddresses Guests { get; }
+    /// <summary>The addresses of standalone containers on cluster networks.</summary>
+    internal StandaloneAddresses StandaloneAddresses { get; }
 
     internal CloneGuard Clones { get; }
 

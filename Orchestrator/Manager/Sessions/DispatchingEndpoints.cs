@@ -112,13 +112,13 @@ public static class DispatchingEndpoints
     {
         var request = await ReadAsync<AttachRequest>(context, MaxBodyBytes, ct);
         var node = ClusterCall.PeerOf(context).NodeId;
-        await WriteAsync(context, await dispatcher.Guests.AttachAsync(node, request, ct), ct);
+        await WriteAsync(context, await dispatcher.StandaloneAddresses.AttachAsync(node, request, ct), ct);
     }
 
     private static async Task DetachAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var request = await ReadAsync<DetachRequest>(context, MaxBodyBytes, ct);
-        await dispatcher.Guests.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
+        await dispatcher.StandaloneAddresses.DetachAsync(ClusterCall.PeerOf(context).NodeId, request.Endpoint, ct);
     }
 
     private static async Task EngineUseAsync(HttpContext context, StateStore store, CancellationToken ct)

@@ -127,7 +127,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             .Where(service => service.After is not null)
             .SelectMany(service => MapDifference.Between(
                 (service.Before ?? ServiceRoutes.None).Tasks, service.After!.Tasks))
-            .Where(task => task.After is { Serves: false, IsOnTrial: false }
+            .Where(task => task.After is { Serves: false, AwaitsMinReady: false }
                 && WasServing(task.Before, task.After, next))
             .Select(task => task.After!);
 
@@ -135,7 +135,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     private static bool WasServing(RoutedTask? before, RoutedTask after, RouteTable next) =>
         before is null
             ? next.State.Task(after.Id)!.Status.State == TaskState.Running
-            : before.Serves || before.IsOnTrial;
+            : before.Serves || before.AwaitsMinReady;
 
     /// <summary>Nodes that may still send to tasks of the service.</summary>
     private static IEnumerable<NodeId> AwaitedFor(ServiceId id, RouteTable table)

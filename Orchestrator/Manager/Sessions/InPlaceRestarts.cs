@@ -10,7 +10,7 @@ internal static class InPlaceRestarts
     /// <returns>the <see cref="Assignment.InPlaceRestart"/>; a null attempt limit means unlimited</returns>
     public static RestartPolicy? PolicyOf(StateSnapshot state, ServiceTask task)
     {
-        if (state.Level < Formats.DataSafety || state.Service(task.ServiceId)?.Spec is not { } spec
+        if (state.Format < Formats.DataSafety || state.Service(task.ServiceId)?.Spec is not { } spec
             || !spec.Labels.ContainsKey(WorkloadLabels.Origin)
             || !state.SpecOf(task).Template.AllMounts().Any(PodFeatures.IsScratch))
             return null;

@@ -13,26 +13,26 @@ internal static class NodeChanges
 
     /// <summary>The node has a session.</summary>
     /// <param name="address">IP address that the manager sees</param>
-    /// <param name="state">its format level limits the stored fields to those that all managers can read</param>
+    /// <param name="state">its format version limits the stored fields to those that all managers can read</param>
     public static Node? Connected(
         Node node, NodeDescription description, string address, DateTimeOffset now, StateSnapshot state)
     {
-        if (state.Level < Formats.Networks && description.Networking is not null)
+        if (state.Format < Formats.Networks && description.Networking is not null)
             description = description with { Networking = null };
-        if (state.Level < Formats.Images && description.Abilities != AgentAbilities.None)
+        if (state.Format < Formats.Images && description.Abilities != AgentAbilities.None)
             description = description with { Abilities = AgentAbilities.None };
-        if (state.Level < Formats.Volumes && description.Volumes is not null)
+        if (state.Format < Formats.Volumes && description.Volumes is not null)
             description = description with { Volumes = null };
         if (description.Volumes is { } inventory)
             description = description with { Volumes = VolumeIdentities.ToStore(state, node.Id, inventory) };
-        if (state.Level < Formats.Volumes && description.Networking is { } full)
+        if (state.Format < Formats.Volumes && description.Networking is { } full)
             description = description with { Networking = full with { Routes = [], SupportsExtraSubnets = false } };
-        if (state.Level < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
+        if (state.Format < Formats.Gateway && description.Networking is { ProxyError.Length: > 0 } failing)
             description = description with { Networking = failing with { ProxyError = "" } };
-        if (state.Level < Formats.Version05 && description.Networking is { } observed)
+        if (state.Format < Formats.Version05 && description.Networking is { } observed)
             description = description with { Networking = observed with { FailingRoutes = [], UnreachablePeers = [] } };
         // A version 0.2 leader would ignore memory pressure, and its managers would derive different events.
-        if (state.Level < Formats.Usage)
+        if (state.Format < Formats.Usage)
             description = description.WithMemoryPressure("");
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
         var status = node.IsReady

@@ -25,7 +25,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private ulong _setNumber;
 
     /// <summary>The inputs of the last write of the node, including the stored node from before that write.</summary>
-    private (Node? Row, NodeDescription? Description, int Level) _written;
+    private (Node? Row, NodeDescription? Description, int Format) _written;
 
     /// <summary>The settings that were sent last.</summary>
     public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
@@ -122,10 +122,11 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     {
         var (state, description) = (context.State, Description);
         var row = state.Node(session.Node);
-        var needsNumber = row is { Number: 0 } && description.Networking is not null && state.Level >= Formats.Networks;
+        var needsNumber = row is { Number: 0 } && description.Networking is not null
+            && state.Format >= Formats.Networks;
         // Most wake-ups do not concern the stored node.
         var isUnchanged = ReferenceEquals(row, _written.Row) && ReferenceEquals(description, _written.Description)
-            && state.Level == _written.Level;
+            && state.Format == _written.Format;
         if (!needsNumber && isUnchanged)
             return;
         if (row is { Status.State: NodeState.Unknown } && context.IsOverdue(session.Node))
@@ -133,12 +134,12 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await (needsNumber
             ? context.Nodes.ChangeSerialAsync(session.Node, Connected, ct)
             : context.Nodes.ChangeAsync(session.Node, Connected, ct));
-        _written = (row, description, state.Level);
+        _written = (row, description, state.Format);
 
         Node? Connected(Node node)
         {
             var next = NodeChanges.Connected(node, description, AddressOf(node), context.Dispatch.Now, context.State);
-            var tls = state.Level >= Formats.Teams ? session.Hello?.Tls : null;
+            var tls = state.Format >= Formats.Teams ? session.Hello?.Tls : null;
             var isSame = tls is null || node.Tls is null ? tls == node.Tls : Canonical.Same(tls, node.Tls);
             return isSame ? next : (next ?? node) with { Tls = tls };
         }

@@ -28,15 +28,15 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     /// <summary>Scales the interval, so that a large cluster writes no more often than a small one.</summary>
     private static readonly TimeSpan IntervalPerNode = TimeSpan.FromMilliseconds(0.1);
 
-    private static readonly TimeSpan TrialPoll = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MinReadyPoll = TimeSpan.FromMilliseconds(250);
 
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(1));
 
     private readonly Channel<QueuedReport> _queue =
         Channel.CreateBounded<QueuedReport>(new BoundedChannelOptions(QueueLimit) { SingleReader = true });
 
-    /// <summary>Running tasks that are stored as starting until their trial (like minReadySeconds) ends.</summary>
-    private readonly HashSet<TaskId> _onTrial = [];
+    /// <summary>Running tasks that are stored as starting until their min-ready period ends.</summary>
+    private readonly HashSet<TaskId> _awaitingMinReady = [];
 
     private int _reportedWaiting;
 
@@ -48,7 +48,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     {
         try
         {
-            TrackTrials(context.Store.Current.Tasks.Values);
+            TrackMinReady(context.Store.Current.Tasks.Values);
             for (var interval = Task.CompletedTask; await WaitForReportsAsync(ct);)
             {
                 await interval;
@@ -76,24 +76,24 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
     }
 
-    /// <summary>Also completes trials while it waits. A separate loop could overwrite a newer report.</summary>
+    /// <summary>Also ends min-ready periods meanwhile. A separate loop could overwrite a newer report.</summary>
     private async Task<bool> WaitForReportsAsync(CancellationToken ct)
     {
         var arrival = _queue.Reader.WaitToReadAsync(ct).AsTask();
-        while (_onTrial.Count > 0)
+        while (_awaitingMinReady.Count > 0)
         {
             var state = context.Store.Current;
-            _onTrial.RemoveWhere(id => !LeaderTrials.IsOnTrial(state.Task(id)));
-            await WriteAsync(_onTrial.Select(id => LeaderTrials.ReportOf(state.Task(id)!)).ToList(), ct);
+            _awaitingMinReady.RemoveWhere(id => !LeaderMinReady.AwaitsMinReady(state.Task(id)));
+            await WriteAsync(_awaitingMinReady.Select(id => LeaderMinReady.ReportOf(state.Task(id)!)).ToList(), ct);
             ct.ThrowIfCancellationRequested();
-            if (await Task.WhenAny(arrival, Task.Delay(TrialPoll, context.Time, ct)) == arrival)
+            if (await Task.WhenAny(arrival, Task.Delay(MinReadyPoll, context.Time, ct)) == arrival)
                 break;
         }
         return await arrival;
     }
 
-    private void TrackTrials(IEnumerable<ServiceTask> tasks) =>
-        _onTrial.UnionWith(tasks.Where(LeaderTrials.IsOnTrial).Select(task => task.Id));
+    private void TrackMinReady(IEnumerable<ServiceTask> tasks) =>
+        _awaitingMinReady.UnionWith(tasks.Where(LeaderMinReady.AwaitsMinReady).Select(task => task.Id));
 
     private void ReportWaiting(int reports)
     {
@@ -161,7 +161,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             var changes = StatusDecision.Decide(state, reports, context.Now);
             if (changes.IsEmpty)
                 return;
-            TrackTrials(changes.Select(change => change.Value).OfType<ServiceTask>());
+            TrackMinReady(changes.Select(change => change.Value).OfType<ServiceTask>());
             // Accepted changes drop out of the next round; rejected ones are decided again.
             var part = changes.Length <= limit ? changes : changes[..limit];
             var (accepted, failure) = await ProposeAsync(part, ct);
@@ -230,10 +230,10 @@ internal static class StatusDecision
             var task = id.Value is null ? null : changed.GetValueOrDefault(id.Value) ?? state.Task(id);
             if (task is null || task.NodeId != report.Node)
                 continue;
-            var status = LeaderTrials.Apply(state, task, Bounded(report.Update.Status, state.Level), now);
+            var status = LeaderMinReady.Apply(state, task, Bounded(report.Update.Status, state.Format), now);
             // An end that is reported late must still count as a failure of the update.
-            if (task.Status.IsOnTrial && status.State.IsTerminal())
-                status = status with { StoredTrial = TrialKind.Standby };
+            if (task.Status.AwaitsMinReady && status.State.IsTerminal())
+                status = status with { StoredMinReady = MinReadyKind.WithFallback };
             if (Supersedes(task.Status, status))
                 changed[task.Key] = task with
                 {
@@ -241,7 +241,7 @@ internal static class StatusDecision
                     PromotionIndex = Primaries.PromotionIndexAfter(state, task, status),
                     Meta = task.Meta.Touched(now),
                     RunningSince = task.RunningSince
-                        ?? (status.State == TaskState.Running && state.Level >= Formats.Lifecycle ? now : null),
+                        ?? (status.State == TaskState.Running && state.Format >= Formats.Lifecycle ? now : null),
                 };
         }
         // Volumes first: if the changes are split, no status is stored before its consequences.
@@ -264,33 +264,34 @@ internal static class StatusDecision
     private static bool AgentsMayReport(TaskState state) =>
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
-    /// <summary>Truncates long values, and clears the fields that the cluster's format level cannot store.</summary>
-    private static TaskStatus Bounded(TaskStatus status, int level) => status with
+    /// <summary>Truncates long values, and clears the fields that the cluster's log format cannot store.</summary>
+    private static TaskStatus Bounded(TaskStatus status, int format) => status with
     {
-        Notice = level < Formats.Images ? "" : Bounded(status.Notice),
-        Suspension = level < Formats.DataSafety || status.Suspension is not { } suspension
+        Notice = format < Formats.Images ? "" : Bounded(status.Notice),
+        Suspension = format < Formats.DataSafety || status.Suspension is not { } suspension
             ? null
-            : suspension with { WasKilled = suspension.WasKilled && level >= Formats.Version05 },
-        IsRestarting = level >= Formats.DataSafety && status.IsRestarting,
-        IsPrimary = level >= Formats.DataSafety && status.IsPrimary,
-        Restarts = level < Formats.DataSafety ? 0 : status.Restarts,
-        ImageVolumes = level < Formats.DataSafety || status.ImageVolumes.IsEmpty
+            : suspension with { WasKilled = suspension.WasKilled && format >= Formats.Version05 },
+        IsRestarting = format >= Formats.DataSafety && status.IsRestarting,
+        IsPrimary = format >= Formats.DataSafety && status.IsPrimary,
+        Restarts = format < Formats.DataSafety ? 0 : status.Restarts,
+        ImageVolumes = format < Formats.DataSafety || status.ImageVolumes.IsEmpty
             ? []
             : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Bounded)],
         Message = Bounded(status.Message),
         Error = Bounded(status.Error),
-        StoredDetails = level < Formats.Version05 ? null : Bounded(status.StoredDetails),
-        StoredTrial = level < Formats.Version05 || !Enum.IsDefined(status.StoredTrial) ? default : status.StoredTrial,
-        OutOfMemoryAt = level < Formats.Version05 ? null : status.OutOfMemoryAt,
-        AwaitsLongRequest = level >= Formats.Version05 && status.AwaitsLongRequest,
-        HasUnappliedUploads = level >= Formats.Version05 && status.HasUnappliedUploads,
+        StoredDetails = format < Formats.Version05 ? null : Bounded(status.StoredDetails),
+        StoredMinReady =
+            format < Formats.Version05 || !Enum.IsDefined(status.StoredMinReady) ? default : status.StoredMinReady,
+        OutOfMemoryAt = format < Formats.Version05 ? null : status.OutOfMemoryAt,
+        AwaitsLongRequest = format >= Formats.Version05 && status.AwaitsLongRequest,
+        HasUnappliedUploads = format >= Formats.Version05 && status.HasUnappliedUploads,
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],
-        Containers = level < Formats.Pods || status.Containers.IsEmpty ? [] :
+        Containers = format < Formats.Pods || status.Containers.IsEmpty ? [] :
         [
             .. status.Containers.Where(entry => Enum.IsDefined(entry.State)).Take(TaskContainers.MaxPodContainers)
                 .Select(entry => entry with { Name = Bounded(entry.Name), ContainerId = Bounded(entry.ContainerId) }),
         ],
-        Detected = level < Formats.Gateway || status.Detected is not { } detected ? null : new DetectedPorts
+        Detected = format < Formats.Gateway || status.Detected is not { } detected ? null : new DetectedPorts
         {
             Exposed = IsPort(detected.Exposed) ? detected.Exposed : 0,
             Listening = [.. detected.Listening.Where(IsPort).Take(DetectedPorts.MaxListening)],

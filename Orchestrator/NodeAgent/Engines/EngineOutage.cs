@@ -71,9 +71,10 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         var active = runners.All().Select(runner => (Runner: runner, runner.View.Task))
             .Where(each => !each.Task.Status.State.IsTerminal()).ToArray();
         var dead = engine.FindDead(
-            active.SelectMany(each => each.Task.MemberIds().Append(each.Task.ContainerId)).Where(id => id.Length > 0));
+            active.SelectMany(each => each.Task.PodContainerIds().Append(each.Task.ContainerId))
+                .Where(id => id.Length > 0));
         foreach (var (runner, task) in active)
-            if (StatusOf(task, dead.Contains(task.ContainerId), now, !task.MemberIds().All(dead.Contains))
+            if (StatusOf(task, dead.Contains(task.ContainerId), now, !task.PodContainerIds().All(dead.Contains))
                 is { } status)
                 runner.Report(task, status);
     }

@@ -14,7 +14,7 @@ public sealed record PortScan
 {
     [Key(0)] public ImmutableArray<int> Listening { get; init; } = [];
 
-    /// <summary>When <see cref="Listening"/> last changed; null once it has settled.</summary>
+    /// <summary>When <see cref="Listening"/> last changed; null once it is stable.</summary>
     [Key(1)] public DateTimeOffset? ChangedAt { get; init; }
 
     /// <summary>Null after the last scan.</summary>
@@ -25,7 +25,7 @@ public sealed record PortScan
 internal static class PortDetector
 {
     /// <summary>Programs open their ports one by one, so a set of ports must be stable for this long.</summary>
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(2);
 
     /// <summary>Scans end this long after the first open port, so a later one, like a debugger's, is ignored.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromMinutes(1);
@@ -84,7 +84,7 @@ internal static class PortDetector
             null => TimeSpan.FromTicks(
                 Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinPause.Ticks, MaxPause.Ticks)),
             { ChangedAt: null } => MaxPause,
-            _ => SettleTime,
+            _ => StableTime,
         };
         return seen.ProbedAt is { } last && last <= now && now < last + pause
             ? new Step.Wait(last + pause) { IsWatching = true }
@@ -104,7 +104,7 @@ internal static class PortDetector
             // A program that restarts its server has no port for a moment.
             _ when !listening.IsEmpty && !listening.SequenceEqual(before.Listening) =>
                 before with { Listening = listening, ChangedAt = at },
-            { ChangedAt: { } changed } when changed <= at && at < changed + SettleTime => before,
+            { ChangedAt: { } changed } when changed <= at && at < changed + StableTime => before,
             _ => before with { ChangedAt = null },
         };
         if (at >= scan?.WatchUntil)

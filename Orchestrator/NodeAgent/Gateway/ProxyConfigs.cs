@@ -20,7 +20,7 @@ internal static class ProxyConfigs
         var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
         if (services.IsEmpty)
             return new ProxyConfig();
-        var serving = view.Tasks.Values.Where(task => (task.Serves || task.IsOnTrial) && !task.Addresses.IsEmpty)
+        var serving = view.Tasks.Values.Where(task => (task.Serves || task.AwaitsMinReady) && !task.Addresses.IsEmpty)
             .ToLookup(task => task.Service);
         return new ProxyConfig
         {
@@ -179,7 +179,7 @@ internal static class ProxyConfigs
         Targets = task.Targets,
         Revision = task.Revision,
         IsSuspended = task.IsSuspended,
-        IsStandby = task.IsStandby,
+        IsFallback = task.IsFallback,
         IsRemote = task.Node != view.Self,
     };
 

@@ -25,12 +25,12 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         var (found, lastRead) = (false, (PodContainerStatus?)null);
         while (runners.Find(task)?.View.Task.Status is { } taskStatus)
         {
-            var status = taskStatus.Containers.FirstOrDefault(member => member.Name == name);
+            var status = taskStatus.Containers.FirstOrDefault(entry => entry.Name == name);
             if (status is { State: not PodContainerState.Waiting, ContainerId.Length: > 0 } && status != lastRead
                 && await agent.Runtime.InspectAsync(status.ContainerId, ct) is { } container)
             {
                 found = true;
-                options = await CopyAsync(container with { TaskId = task, Member = name }, options, output, ct);
+                options = await CopyAsync(container with { TaskId = task, NameInPod = name }, options, output, ct);
             }
             lastRead = status;
             if (!options.Follow || taskStatus.State.IsTerminal())
@@ -63,9 +63,9 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         await foreach (var line in agent.Runtime.LogsAsync(container, options, ct))
         {
             await output.WriteAsync(
-                container.Member.Length == 0 // its name in the pod, which is empty for the main container
+                container.NameInPod.Length == 0 // the main container
                     ? line
-                    : line with { TaskId = container.TaskId, Container = container.Member },
+                    : line with { TaskId = container.TaskId, Container = container.NameInPod },
                 ct);
             if (line.Stream != LogStream.System && !(since > line.Timestamp))
                 since = line.Timestamp.AddTicks(1);

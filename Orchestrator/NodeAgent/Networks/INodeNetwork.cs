@@ -59,7 +59,7 @@ public interface INodeNetwork
 public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> Networks, DnsConfig? Dns)
 {
     /// <summary>A standalone container, not a task; <see cref="Task"/> is the id of its endpoint.</summary>
-    public bool IsGuest { get; init; }
+    public bool IsStandalone { get; init; }
 
     /// <summary>Null for a standalone container.</summary>
     public ServiceId? Service { get; init; }

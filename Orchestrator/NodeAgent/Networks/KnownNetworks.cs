@@ -18,7 +18,7 @@ internal sealed class KnownNetworks
             before.Networks
                 .RemoveRange(set.RemovedNetworks.Select(network => network.Value))
                 .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
-            before.Guests
+            before.Attached
                 .RemoveRange(set.RemovedTasks.Select(task => task.Value))
                 .SetItems(set.Tasks.Where(task => task.IsStandalone && task.Node == set.Self)
                     .Select(task => KeyValuePair.Create(task.Id.Value, task))));
@@ -27,9 +27,9 @@ internal sealed class KnownNetworks
 }
 
 /// <param name="Networks">by id</param>
-/// <param name="Guests">this node's attached standalone containers, by endpoint id</param>
+/// <param name="Attached">this node's attached standalone containers, by endpoint id</param>
 internal sealed record ReceivedNetworks(
-    ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedDictionary<string, RoutedTask> Guests)
+    ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedDictionary<string, RoutedTask> Attached)
 {
     public static ReceivedNetworks Empty { get; } = new(
         ImmutableSortedDictionary.Create<string, RoutedNetwork>(StringComparer.Ordinal),

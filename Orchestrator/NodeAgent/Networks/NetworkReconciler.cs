@@ -256,7 +256,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         // HostForwarding waits for the engine during the boot, and nothing announces the end of that time.
         var isBooting =
             Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.CheckInterval)).TotalMilliseconds;
-        return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsSettled();
+        return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsConverged();
     }
 
     private bool HasNewSubnets(NetworkView view) => view.Networks.Any(network => network.Value.ExtraSubnets.Length
@@ -401,7 +401,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         var view = intent.View;
         var leaving = AddressesOf(
-            view.Tasks.Values.Where(task => !task.Serves && !task.IsOnTrial).SelectMany(task => task.Addresses));
+            view.Tasks.Values.Where(task => !task.Serves && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
         known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Addresses)));
         var former = AddressesOf((_migratedView ?? view).Tasks.Values.SelectMany(task => task.Addresses));

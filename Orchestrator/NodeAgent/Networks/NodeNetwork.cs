@@ -569,7 +569,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private string WriteResolver(TaskNetworks task)
     {
-        var text = task.IsGuest ? "" : TaskAttachments.ResolverText(task, HostDns.Load(_settings));
+        var text = task.IsStandalone ? "" : TaskAttachments.ResolverText(task, HostDns.Load(_settings));
         if (text.Length == 0)
             return "";
         var path = ResolverPath(task.Task);

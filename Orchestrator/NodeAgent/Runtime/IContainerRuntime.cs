@@ -202,7 +202,7 @@ public enum ContainerHealth
 public sealed record ContainerObservation(string ContainerId, TaskId TaskId, ContainerState State)
 {
     /// <summary>The container's name in the pod; empty for the task's main container.</summary>
-    public string Member { get; init; } = "";
+    public string NameInPod { get; init; } = "";
 
     public int Pid { get; init; }
 

@@ -1,16 +1,16 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>The role of a container in a pod, which is a task with several containers.</summary>
-/// <param name="Member">see <see cref="ContainerObservation.Member"/></param>
+/// <param name="NameInPod">see <see cref="ContainerObservation.NameInPod"/></param>
 /// <param name="PauseId">the container whose namespaces it joins; empty for that container itself</param>
-public sealed record PodRole(string Member, string PauseId)
+public sealed record PodRole(string NameInPod, string PauseId)
 {
-    /// <summary>The member that only holds the namespaces. Users' names cannot contain an underscore.</summary>
+    /// <summary>The container that only holds the namespaces. Users' names cannot contain an underscore.</summary>
     public const string Pause = "_pause";
 
     public bool SharesPid { get; init; }
 
-    public bool IsPause => Member == Pause;
+    public bool IsPause => NameInPod == Pause;
 
     /// <summary>The pause container gets the network settings of the main one. The runtime adds its program.</summary>
     public static RuntimeTask PauseFor(RuntimeTask main)

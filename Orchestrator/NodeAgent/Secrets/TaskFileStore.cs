@@ -32,7 +32,7 @@ internal sealed class TaskFileStore(string root)
     private const string ProgramSuffix = ".program";
 
     /// <summary>Separates the task's id from the name of an init container or sidecar.</summary>
-    private const char MemberSeparator = '+';
+    private const char NameSeparator = '+';
 
     private readonly Lock _lock = new();
     private ImmutableDictionary<FileId, TaskFileContent> _received = ImmutableDictionary<FileId, TaskFileContent>.Empty;
@@ -139,12 +139,12 @@ internal sealed class TaskFileStore(string root)
 
     /// <summary>Writes the task's files unless they already exist.</summary>
     /// <param name="container">the result of <see cref="ContainerSetup.Apply"/></param>
-    /// <param name="member">its name in the pod; empty for the main container</param>
+    /// <param name="nameInPod">its name in the pod; empty for the main container</param>
     /// <returns>null if the container references no secrets or configs</returns>
     /// <exception cref="RuntimeException">
     /// Pending: a manager has not sent them yet; Rejected: the files cannot be created on this host
     /// </exception>
-    public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string member = "")
+    public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string nameInPod = "")
     {
         if (container.HasUploads())
             container = container with { Secrets = container.Secrets.RemoveAll(Uploads.IsUpload) };
@@ -152,7 +152,7 @@ internal sealed class TaskFileStore(string root)
             return null;
         if (!IsAvailable)
             throw Reject("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
-        var folder = new TaskFolder(FolderOf(task.TaskId, member), container.Secrets, container.Configs);
+        var folder = new TaskFolder(FolderOf(task.TaskId, nameInPod), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
             return folder.DetectNoExec();
         var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
@@ -163,11 +163,11 @@ internal sealed class TaskFileStore(string root)
 
     /// <summary>As <see cref="Prepare"/>, for the secrets that hold uploaded files.</summary>
     /// <returns>null if the container has none</returns>
-    public TaskFolder? PrepareUploads(ContainerSpec container, TaskId task, string member = "")
+    public TaskFolder? PrepareUploads(ContainerSpec container, TaskId task, string nameInPod = "")
     {
         if (!container.HasUploads())
             return null;
-        var folder = UploadsOf(task, container, member);
+        var folder = UploadsOf(task, container, nameInPod);
         lock (_lock)
             try
             {
@@ -194,8 +194,8 @@ internal sealed class TaskFileStore(string root)
         return folder;
     }
 
-    internal UploadFolder UploadsOf(TaskId task, ContainerSpec container, string member) =>
-        new(FolderOf(task, member) + UploadsSuffix, container);
+    internal UploadFolder UploadsOf(TaskId task, ContainerSpec container, string nameInPod) =>
+        new(FolderOf(task, nameInPod) + UploadsSuffix, container);
 
     /// <summary>The configs, then the secrets, that the container takes as variables.</summary>
     /// <exception cref="RuntimeException">Pending: a manager has to send them first; Rejected: bad template</exception>
@@ -235,11 +235,11 @@ internal sealed class TaskFileStore(string root)
     /// the task would run without its secrets.
     /// </summary>
     /// <exception cref="RuntimeException">Rejected: the host has restarted since they were written</exception>
-    public void Require(TaskId task, ContainerSpec container, string member = "")
+    public void Require(TaskId task, ContainerSpec container, string nameInPod = "")
     {
         var hasFiles = !container.Secrets.Concat(container.Configs).All(file => file.IsVariable() || file.IsUpload());
-        var lacksUploads = container.HasUploads() && !UploadsOf(task, container, member).Exists;
-        var lacksFiles = hasFiles && !Directory.Exists(FolderOf(task, member));
+        var lacksUploads = container.HasUploads() && !UploadsOf(task, container, nameInPod).Exists;
+        var lacksFiles = hasFiles && !Directory.Exists(FolderOf(task, nameInPod));
         if (lacksFiles || lacksUploads || container.Secrets.Any(secret => LacksProvidedValue(task, secret)))
             throw Lost("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
@@ -307,14 +307,14 @@ internal sealed class TaskFileStore(string root)
         TaskFolder.SetOwnerAndMode(root, 0, 0, Traversable);
     }
 
-    private string FolderOf(TaskId task, string member = "") =>
-        Path.Combine(root, member.Length == 0 ? task.Value : $"{task}{MemberSeparator}{member}");
+    private string FolderOf(TaskId task, string nameInPod = "") =>
+        Path.Combine(root, nameInPod.Length == 0 ? task.Value : $"{task}{NameSeparator}{nameInPod}");
 
     private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
 
     private PluginSecrets ProvidedOf(TaskId task) => new(FolderOf(task) + ProvidedSuffix);
 
-    private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', MemberSeparator)[0]);
+    private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', NameSeparator)[0]);
 
     private ImmutableArray<ReceivedFile> Contents(string kind, ImmutableArray<FileReference> references) =>
     [

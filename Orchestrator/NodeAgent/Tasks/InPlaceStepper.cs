@@ -35,7 +35,7 @@ internal static class InPlaceStepper
                 Suspension = new() { Number = requested.Number, Since = now },
             });
         // In the other cases, the ordinary step inspects the containers or reports their removal.
-        if (seen is not InspectResult.Seen found || (task.IsPod && seen.Members is null))
+        if (seen is not InspectResult.Seen found || (task.IsPod && seen.PodContainers is null))
             return null;
         // A host or engine shutdown has removed the container, so there is nothing to restart.
         if (found.Container is { Interruption: not null, StartedAt: null })
@@ -73,7 +73,7 @@ internal static class InPlaceStepper
         IsRestarting = true,
         IsPrimary = false,
         Message = "waiting to start again",
-        StoredTrial = TrialKind.None,
+        StoredMinReady = MinReadyKind.None,
         Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,
     };
 
@@ -83,8 +83,8 @@ internal static class InPlaceStepper
     private static Step Suspend(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var progress = task.Status.Suspension!;
-        var isRunning = (seen.Members ?? []).Append(seen.Container)
-            .Any(container => container is { State: ContainerState.Running, Member: not PodRole.Pause });
+        var isRunning = (seen.PodContainers ?? []).Append(seen.Container)
+            .Any(container => container is { State: ContainerState.Running, NameInPod: not PodRole.Pause });
         // The limit does not shorten the grace period: a database must be able to shut down cleanly.
         if (isRunning && progress.Phase == SuspensionPhase.Stopping)
             return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();

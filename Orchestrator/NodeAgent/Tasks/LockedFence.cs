@@ -55,7 +55,7 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         using var timeout = new CancellationTokenSource(grace < MaxGrace ? grace + CallTimeout : MaxGrace, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         var (start, left) = (time.GetTimestamp(), grace);
-        foreach (var stage in task.GroupBy(member => member.Member switch { "" => 0, PodRole.Pause => 2, _ => 1 })
+        foreach (var stage in task.GroupBy(item => item.NameInPod switch { "" => 0, PodRole.Pause => 2, _ => 1 })
             .OrderBy(stage => stage.Key))
         {
             await Task.WhenAll(stage.Select(container => runtime.StopAsync(container.ContainerId, left, linked.Token)));

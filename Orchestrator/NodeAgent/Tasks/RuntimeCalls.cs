@@ -13,8 +13,7 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Executes runtime calls for tasks, with bounded concurrency. A member is a pod's container other than the main one.
-/// Seeding copies a client's uploaded files into a volume, a scratch volume is Kubernetes' emptyDir, and an
+/// Executes runtime calls for tasks, with bounded concurrency. A scratch volume is Kubernetes' emptyDir, and an
 /// interruption is a host or engine shutdown that has ended a container.
 /// </summary>
 internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister lister, Func<NodeDescription> node)
@@ -35,7 +34,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private readonly PodInspector _pods = new(agent);
     private readonly GracefulStop _graceful = new(agent);
 
-    public TaskSeeds Seeds { get; } = new(agent);
+    public TaskVolumePopulator Populator { get; } = new(agent);
 
     public TaskScratch Scratch { get; } = new(agent);
 
@@ -134,11 +133,11 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 var id = await PrepareAsync(task, text => notice = text, ct);
                 return new ContainerObservation(id, task.TaskId, ContainerState.Created) { Notice = notice };
             case Step.Start start:
-                notice = await BeforeStartAsync(task.Assignment, member: null, ct);
+                notice = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);
                 return new(start.ContainerId, task.TaskId, ContainerState.Running) { Notice = notice };
             case StartMember start:
-                await StartMemberAsync(task.Assignment, start, text => notice = text, ct);
+                await StartInPodAsync(task.Assignment, start, text => notice = text, ct);
                 return new(start.ContainerId, task.TaskId, ContainerState.Running) { Notice = notice };
             case Step.Stop stop:
                 await StopAsync(task, stop, ct);
@@ -156,7 +155,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             case Step.Remove when task.IsPod:
                 // The pause container last: the others use its namespaces.
                 var containers = await _pods.ListAsync(task, ct);
-                foreach (var container in containers.OrderBy(entry => entry.Member == PodRole.Pause))
+                foreach (var container in containers.OrderBy(entry => entry.NameInPod == PodRole.Pause))
                     await agent.Runtime.RemoveAsync(container.ContainerId, ct);
                 return null;
             case Step.Remove remove:
@@ -176,38 +175,39 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private async Task<string> PrepareAsync(TaskRecord record, Action<string> notify, CancellationToken ct)
     {
         var task = record.Assignment;
-        var main = ToRuntime(task, member: null);
+        var main = ToRuntime(task, podContainer: null);
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
-        var members = task.Template.PodContainers()
-            .Select(member =>
-                (member.Name, Spec: WithNamedErrors(member.Name, () => ToRuntime(task.ViewOf(member), member))))
+        var podContainers = task.Template.PodContainers()
+            .Select(item =>
+                (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntime(task.ViewOf(item), item))))
             .ToArray();
         main = await JoinNetworksAsync(main with { Notify = notify }, task, ct);
         await Scratch.CreateAsync(
-            [.. main.Scratch, .. members.SelectMany(member => member.Spec.Scratch)], starts: false, ct);
+            [.. main.Scratch, .. podContainers.SelectMany(item => item.Spec.Scratch)], starts: false, ct);
         if (!record.IsPod)
             return await agent.Runtime.PrepareAsync(main, ct);
         var role = new PodRole("", await agent.Runtime.PrepareAsync(PodRole.PauseFor(main), ct))
         {
             SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels),
         };
-        foreach (var (name, runtimeTask) in members)
+        foreach (var (name, runtimeTask) in podContainers)
             await WithNamedErrorsAsync(name, () => agent.Runtime.PrepareAsync(
                 runtimeTask with
                 {
-                    Name = $"{main.Name}.{name}", Pod = role with { Member = name }, ResolverFile = main.ResolverFile,
+                    Name = $"{main.Name}.{name}", Pod = role with { NameInPod = name },
+                    ResolverFile = main.ResolverFile,
                     Notify = text => notify($"container {name}: {text}"),
                 },
                 ct));
         return await agent.Runtime.PrepareAsync(main with { Pod = role }, ct);
     }
 
-    private Task StartMemberAsync(Assignment task, StartMember start, Action<string> notify, CancellationToken ct) =>
-        task.Template.PodContainers().FirstOrDefault(member => member.Name == start.Name) is not { } member
+    private Task StartInPodAsync(Assignment task, StartMember start, Action<string> notify, CancellationToken ct) =>
+        task.Template.PodContainers().FirstOrDefault(item => item.Name == start.Name) is not { } podContainer
             ? agent.Runtime.StartAsync(start.ContainerId, ct)
             : WithNamedErrorsAsync(start.Name, async () =>
             {
-                notify(await BeforeStartAsync(task.ViewOf(member), member, ct));
+                notify(await BeforeStartAsync(task.ViewOf(podContainer), podContainer, ct));
                 await (start.IsRestart
                     ? agent.Runtime.RestartAsync(start.ContainerId, ct)
                     : agent.Runtime.StartAsync(start.ContainerId, ct));
@@ -215,13 +215,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
 
     /// <param name="task">the assignment as it applies to this container</param>
     /// <returns>a notice for the task, or empty</returns>
-    private async Task<string> BeforeStartAsync(Assignment task, PodContainer? member, CancellationToken ct)
+    private async Task<string> BeforeStartAsync(Assignment task, PodContainer? podContainer, CancellationToken ct)
     {
-        agent.Files.Require(task.TaskId, task.Template.Container, member?.Name ?? "");
+        agent.Files.Require(task.TaskId, task.Template.Container, podContainer?.Name ?? "");
         agent.Files.RequireAccount(task);
-        var notice = await Seeds.ApplyAsync(task, member?.Name ?? "", ct);
+        var notice = await Populator.ApplyAsync(task, podContainer?.Name ?? "", ct);
         if (task.Template.Container.Mounts.Any(PodFeatures.IsScratch))
-            await Scratch.CreateAsync(Scratch.Plan(task, member, TemplateContext.Of(task, node())), starts: true, ct);
+            await Scratch.CreateAsync(
+                Scratch.Plan(task, podContainer, TemplateContext.Of(task, node())), starts: true, ct);
         return notice;
     }
 
@@ -241,7 +242,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         if (task.IsPod && !suspend.Unhealthy)
             await _graceful.RunAsync(
-                task, (await _pods.ListAsync(task, ct)).Where(entry => entry.Member != PodRole.Pause), task.Grace, ct);
+                task, (await _pods.ListAsync(task, ct)).Where(one => one.NameInPod != PodRole.Pause), task.Grace, ct);
         else if (await agent.Runtime.InspectAsync(task.ContainerId, ct) is { } main)
             await _graceful.RunAsync(task, [main], task.Grace, ct);
     }
@@ -253,21 +254,21 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             throw TaskEnd.ErrorFor(TaskErrorKind.HostEvent);
         if (task.IsPod)
         {
-            var pod = new PodView(task, InspectResult.Absent with { Members = await _pods.ListAsync(task, ct) });
+            var pod = new PodView(task, InspectResult.Absent with { PodContainers = await _pods.ListAsync(task, ct) });
             if (pod.Pause is { State: ContainerState.Exited } pause
                 && (await Interruptions.CheckAsync(agent, task, pause, ct)).Interruption is { } interruption)
                 throw TaskEnd.ErrorFor(interruption);
             if (pod.Pause?.State != ContainerState.Running)
                 throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
-            foreach (var (spec, record, _) in pod.Members.Where(member => member.IsSidecar && !member.IsRunning))
-                await StartMemberAsync(
+            foreach (var (spec, record, _) in pod.Containers.Where(item => item.IsSidecar && !item.IsRunning))
+                await StartInPodAsync(
                     task.Assignment, new(spec.Name, record.ContainerId, IsRestart: true), notify: _ => { }, ct);
         }
-        await BeforeStartAsync(task.Assignment, member: null, ct);
+        await BeforeStartAsync(task.Assignment, podContainer: null, ct);
         await agent.Runtime.RestartAsync(task.ContainerId, ct);
     }
 
-    private static RuntimeTask WithNamedErrors(string member, Func<RuntimeTask> work)
+    private static RuntimeTask WithNamedErrors(string name, Func<RuntimeTask> work)
     {
         try
         {
@@ -275,11 +276,11 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         }
         catch (RuntimeException e)
         {
-            throw PrefixError(member, e);
+            throw PrefixError(name, e);
         }
     }
 
-    private static async Task WithNamedErrorsAsync(string member, Func<Task> work)
+    private static async Task WithNamedErrorsAsync(string name, Func<Task> work)
     {
         try
         {
@@ -287,12 +288,12 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         }
         catch (RuntimeException e)
         {
-            throw PrefixError(member, e);
+            throw PrefixError(name, e);
         }
     }
 
-    private static RuntimeException PrefixError(string member, RuntimeException e) =>
-        new(e.Failure, $"container {member}: {e.Message}", e) { Details = e.Details };
+    private static RuntimeException PrefixError(string name, RuntimeException e) =>
+        new(e.Failure, $"container {name}: {e.Message}", e) { Details = e.Details };
 
     private async Task<RuntimeTask> JoinNetworksAsync(RuntimeTask runtimeTask, Assignment task, CancellationToken ct)
     {
@@ -327,15 +328,15 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         task.Template.Resources?.Reservations?.MemoryBytes ?? 0, node().Resources.MemoryBytes, agent.CanLowerOomScore);
 
     /// <param name="task">the assignment as it applies to this container</param>
-    /// <param name="member">null for the main container</param>
-    private RuntimeTask ToRuntime(Assignment task, PodContainer? member)
+    /// <param name="podContainer">null for the main container</param>
+    private RuntimeTask ToRuntime(Assignment task, PodContainer? podContainer)
     {
         var hasOwnAddress = LocalPorts.HasOverlayAddress(task);
         try
         {
             var context = TemplateContext.Of(task, node());
             var container = ResolveContainer(task, context);
-            var uploaded = agent.Files.PrepareUploads(container, task.TaskId, member?.Name ?? "");
+            var uploaded = agent.Files.PrepareUploads(container, task.TaskId, podContainer?.Name ?? "");
             if (task.ServiceLabels.ContainsKey(OneOffLabels.Source)) // exec --new: the task only waits for commands
                 (container, uploaded) = IdleProgram.Install(task.TaskId, container, uploaded, node(), agent.Files);
             return new RuntimeTask(
@@ -352,9 +353,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 LogDriver = task.Template.LogDriver,
                 Shared = SourcesOf(task),
                 Privileges = PrivilegePolicy.Grant(agent, task),
-                Files = agent.Files.Prepare(container, context, member?.Name ?? ""),
+                Files = agent.Files.Prepare(container, context, podContainer?.Name ?? ""),
                 Uploaded = uploaded,
-                Scratch = Scratch.Plan(task, member, context),
+                Scratch = Scratch.Plan(task, podContainer, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,
                 OffersPeerImages = task.OffersPeerImages,

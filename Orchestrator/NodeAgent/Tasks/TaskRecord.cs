@@ -180,23 +180,23 @@ public sealed record TaskRecord
 
     /// <summary>Whether this is the task's main container, and not a duplicate with the same labels.</summary>
     public bool IsMain(ContainerObservation container) =>
-        container.Member.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
+        container.NameInPod.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
 
     /// <summary>Whether this is one of the pod's other containers, and not a duplicate.</summary>
-    public bool HasMember(ContainerObservation container) => IsPod && container.Member.Length > 0
-        && (Pod?.Find(container.Member)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
+    public bool HasPodContainer(ContainerObservation container) => IsPod && container.NameInPod.Length > 0
+        && (Pod?.Find(container.NameInPod)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
 
     /// <summary>Init container and sidecar ids. Until the first inspection, only the status has them.</summary>
-    public IEnumerable<string> MemberIds() => (Pod?.Members ?? [])
-        .Where(member => member.Name != PodRole.Pause).Select(member => member.ContainerId)
-        .Union(Status.Containers.Select(member => member.ContainerId)).Where(id => id.Length > 0);
+    public IEnumerable<string> PodContainerIds() => (Pod?.Containers ?? [])
+        .Where(container => container.Name != PodRole.Pause).Select(container => container.ContainerId)
+        .Union(Status.Containers.Select(container => container.ContainerId)).Where(id => id.Length > 0);
 
     /// <summary>A fenced task is stopped before anything is inspected, because an inspection can hang.</summary>
     public bool MustStopNow() =>
         Fenced.Length > 0 && !Stopped && ContainerId.Length > 0 && !Status.State.IsTerminal();
 
     public bool HasContainer(string id) =>
-        ContainerId == id || (Pod is { } pod && pod.Members.Any(member => member.ContainerId == id));
+        ContainerId == id || (Pod is { } pod && pod.Containers.Any(container => container.ContainerId == id));
 
     /// <summary>
     /// Whether to send the status again after an assignment. Within a session that is needed in two cases: a restored
@@ -212,7 +212,7 @@ public sealed record TaskRecord
         || (Status.State == known.State
             && Status.Error == known.Error
             && Status.Message == known.Message
-            && Status.IsOnTrial == known.IsOnTrial
+            && Status.AwaitsMinReady == known.AwaitsMinReady
             && Status.Suspension == known.Suspension
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary

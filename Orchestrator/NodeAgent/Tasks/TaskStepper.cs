@@ -205,7 +205,7 @@ public static class TaskStepper
         if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
             return new Step.Report(status);
         if (portProbe is null)
-            return TaskTrial.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);
+            return TaskMinReady.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);
         var next = seen.ProbedAt!.Value + IntervalAfter(task, now - StartOf(task, running));
         return next > now ? new Step.Wait(next) { IsWatching = true } : portProbe;
     }
@@ -260,7 +260,7 @@ public static class TaskStepper
             };
         status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
         var isChecked = seen.Container.Health != ContainerHealth.None || HasReadyProbe(task);
-        return TaskTrial.Apply(task, status, isChecked, now);
+        return TaskMinReady.Apply(task, status, isChecked, now);
     }
 
     private static string ReadinessError(TaskRecord task, Step.Probe? probe)
@@ -287,8 +287,7 @@ public static class TaskStepper
 
     /// <summary>
     /// A running task receives connections, so it should listen first. The wait is limited, and a health check or
-    /// readiness probe replaces it, except with a trial (Kubernetes' minReadySeconds) or before a database dump is
-    /// loaded (<see cref="Assignment.MustListen"/>).
+    /// readiness probe replaces it, except with a min-ready period or <see cref="Assignment.MustListen"/>.
     /// </summary>
     /// <returns>null when there is nothing to wait for</returns>
     private static Step.Probe? PortProbe(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
@@ -307,7 +306,7 @@ public static class TaskStepper
         if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenTimeout)
         {
             ImmutableArray<uint> required =
-                task.Assignment.Trial is null ? [] : [.. PortDetector.ExpectedPorts(task, running).Distinct()];
+                task.Assignment.MinReady is null ? [] : [.. PortDetector.ExpectedPorts(task, running).Distinct()];
             return required.IsEmpty ? null : new Step.Probe(running, required, now);
         }
         var published = PublishedPorts(task, running);
@@ -452,11 +451,11 @@ public abstract record InspectResult
     public static InspectResult Absent { get; } = new None();
 
     /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
-    public ImmutableArray<ContainerObservation>? Members { get; init; }
+    public ImmutableArray<ContainerObservation>? PodContainers { get; init; }
 
     /// <summary>The main container or another container of the pod is running.</summary>
     public bool AnyRunning => this is Seen { Container.State: ContainerState.Running }
-        || (Members is { } members && members.Any(member => member.State == ContainerState.Running));
+        || (PodContainers is { } others && others.Any(container => container.State == ContainerState.Running));
 
     public static InspectResult Of(ContainerObservation? container) =>
         container is null ? Absent : new Seen(container);

@@ -248,7 +248,7 @@ internal sealed partial class Worker(
         {
             var (task, seen) = runner.View;
             var byOwnership = containers[runner.TaskId]
-                .ToLookup(container => task.IsMain(container) || task.HasMember(container));
+                .ToLookup(container => task.IsMain(container) || task.HasPodContainer(container));
             if (NeedsInspection(task, seen, byOwnership[true]))
                 runner.Hint();
             duplicates.AddRange(byOwnership[false].Where(container => container.State == ContainerState.Running)
@@ -260,7 +260,7 @@ internal sealed partial class Worker(
         foreach (var container in listed.Where(container => runners.Find(container.TaskId) is null))
         {
             LogLeftover(container.ContainerId, container.TaskId.Value);
-            runners.CleanUp(container, isPod: containers[container.TaskId].Any(other => other.Member.Length > 0));
+            runners.CleanUp(container, isPod: containers[container.TaskId].Any(other => other.NameInPod.Length > 0));
         }
     }
 

@@ -17,16 +17,16 @@ internal static class PodUsage
     }
 
     private static async Task<ContainerStats> SumAsync(
-        IContainerRuntime runtime, string main, ImmutableArray<PodContainerStatus> members, CancellationToken ct)
+        IContainerRuntime runtime, string main, ImmutableArray<PodContainerStatus> podContainers, CancellationToken ct)
     {
         var total = await runtime.StatsAsync(main, ct);
-        if (members.IsEmpty)
+        if (podContainers.IsEmpty)
             return total;
         total = total with { Containers = [ShareOf("", total)] };
-        foreach (var member in members.Where(member => member.State == PodContainerState.Running))
+        foreach (var container in podContainers.Where(container => container.State == PodContainerState.Running))
             try
             {
-                total = Add(total, member.Name, await runtime.StatsAsync(member.ContainerId, ct));
+                total = Add(total, container.Name, await runtime.StatsAsync(container.ContainerId, ct));
             }
             catch (RuntimeException)
             {

@@ -128,8 +128,8 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
     }
 
     private static IEnumerable<string> SidecarsOf(TaskRecord task) => task.Status.Containers
-        .Where(member => member is { State: PodContainerState.Running, ContainerId.Length: > 0 })
-        .Select(member => member.ContainerId);
+        .Where(container => container is { State: PodContainerState.Running, ContainerId.Length: > 0 })
+        .Select(container => container.ContainerId);
 
     /// <summary>An engine reports a pod's traffic only for its pause container.</summary>
     private string NetworkOwnerOf(TaskRecord task) =>

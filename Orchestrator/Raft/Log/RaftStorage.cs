@@ -38,7 +38,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     public DateTimeOffset KeysChangedAt => context.Env.Keys.ChangedAt;
 
     /// <summary>Whether the directory contains member state, which then determines the member's identity.</summary>
-    public static bool HasMember(string directory) =>
+    public static bool HasPodContainer(string directory) =>
         Directory.Exists(directory)
         && (File.Exists(Path.Combine(directory, DataFiles.HardState))
             || DataFiles.Indexes(directory, DataFiles.SegmentSuffix) is not []

@@ -185,11 +185,11 @@ internal sealed class TrafficPolicyTests
     }
 
     [Test]
-    public async Task A_standby_receives_only_the_requests_that_no_other_task_serves()
+    public async Task A_fallback_receives_only_the_requests_that_no_other_task_serves()
     {
         await using var rig = await StartAsync();
         var (old, next) = (await rig.TaskAsync("old"), await rig.TaskAsync("new"));
-        rig.Apply(Service("shop", old.Spec with { IsStandby = true }, next.Spec with { Revision = 2 }));
+        rig.Apply(Service("shop", old.Spec with { IsFallback = true }, next.Spec with { Revision = 2 }));
         Assert.That(await SendManyAsync(rig, 50), Is.All.EqualTo("200 new"));
         next.Respond = TestTask.Fail;
         Assert.That(await SendManyAsync(rig, 50), Is.All.EqualTo("200 old"));

@@ -25,7 +25,7 @@ public sealed class PodCreatorTests
             HostPorts = [new PortConfig { Target = 80, Published = 8080, Mode = PublishMode.Host }],
         };
         var role = new PodRole("", await runtime.PrepareAsync(PodRole.PauseFor(main), default));
-        await runtime.PrepareAsync(main with { Pod = role with { Member = "side", SharesPid = true } }, default);
+        await runtime.PrepareAsync(main with { Pod = role with { NameInPod = "side", SharesPid = true } }, default);
         await runtime.PrepareAsync(main with { Pod = role }, default);
 
         Assert.That(string.Join('\n', bodies.Select(Summary)), Is.EqualTo("""
@@ -34,7 +34,7 @@ public sealed class PodCreatorTests
             web|||t1|container:p1|container:p1||False|False
             """));
 
-        static string Summary(JsonNode body) => string.Join('|', body["Image"], body["Hostname"], body["Labels"]![LabelNames.Member],
+        static string Summary(JsonNode body) => string.Join('|', body["Image"], body["Hostname"], body["Labels"]![LabelNames.PodContainer],
             body["Labels"]!["com.docker.swarm.task.id"], body["HostConfig"]!["NetworkMode"], body["HostConfig"]!["IpcMode"],
             body["HostConfig"]!["PidMode"], body["HostConfig"]!["PortBindings"]?["80/tcp"] is not null, body["HostConfig"]!["ExtraHosts"] is not null);
     }
@@ -50,5 +50,5 @@ public sealed class PodCreatorTests
     [TestCase("t1/side", "side")]
     [TestCase("t0/side", "")]
     public void A_member_label_that_an_image_has_from_another_task_is_ignored(string label, string member) => Assert.That(
-        ContainerLabels.MemberOf(new Dictionary<string, string> { [LabelNames.Member] = label }, new TaskId("t1")), Is.EqualTo(member));
+        ContainerLabels.NameInPodOf(new Dictionary<string, string> { [LabelNames.PodContainer] = label }, new TaskId("t1")), Is.EqualTo(member));
 }

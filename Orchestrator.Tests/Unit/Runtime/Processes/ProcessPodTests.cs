@@ -13,7 +13,7 @@ public sealed class ProcessPodTests
         var role = new PodRole("", await host.StartAsync(PodRole.PauseFor(main)));
         await host.StartAsync(main with { Pod = role });
         var sidecar = await host.RunAsync(
-            main with { Container = ProcessHost.Shell("echo $PORT").Container, Pod = role with { Member = "side" } });
+            main with { Container = ProcessHost.Shell("echo $PORT").Container, Pod = role with { NameInPod = "side" } });
 
         await using var restarted = host.Another();
         await restarted.RestartAsync(sidecar.ContainerId, default);
@@ -25,7 +25,7 @@ public sealed class ProcessPodTests
         await restarted.RemoveAsync(sidecar.ContainerId, default);
         var rest = await restarted.InspectTaskAsync(main.TaskId, default);
         Assert.That(
-            rest.Select(seen => (seen.Member, seen.State, seen.Ports.Single().Published)),
+            rest.Select(seen => (seen.NameInPod, seen.State, seen.Ports.Single().Published)),
             Is.EquivalentTo(new[] { (PodRole.Pause, ContainerState.Running, port), ("", ContainerState.Running, port) }));
     }
 }

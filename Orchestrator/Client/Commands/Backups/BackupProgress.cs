@@ -97,8 +97,8 @@ internal static class BackupProgress
             : "";
         run.Error.WriteLine($"{NameOf(ended)}: {(ended.Operation == "restore" ? "restored" : "saved")} "
             + $"{Amounts.OfBytes(ended.BytesDone)}{(ended.Node is { } node ? $" on node {node}" : "")}{downtime}");
-        if (ended.Member is { } member)
-            run.Error.WriteLine($"{NameOf(ended)}: the command ran in the task of {member}");
+        if (ended.Member is { } replica)
+            run.Error.WriteLine($"{NameOf(ended)}: the command ran in the task of {replica}");
         if (ended.Together is { Count: > 0 } others)
             run.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
         foreach (var removed in ended.Removed ?? [])

@@ -8,8 +8,8 @@ namespace Orchestrator.Client.Commands.Backups;
 internal sealed record SnapshotRow(string Volume, VolumeSnapshotDto Snapshot);
 
 /// <summary>
-/// Lists snapshots. A slot template is a volume name that expands to one volume (a member) per task slot. Its list
-/// combines the snapshots of all members with the dumps that were saved under the template's name.
+/// Lists snapshots. A slot template is a volume name that expands to one volume per task slot. Its list combines the
+/// snapshots of all these volumes with the dumps that were saved under the template's name.
 /// </summary>
 internal static class SnapshotLists
 {
@@ -52,10 +52,10 @@ internal static class SnapshotLists
             return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
         if (!volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal))
             return ([volume], []);
-        var members = (await run.Api.ListVolumesAsync(null, ct)).Select(candidate => candidate.Name)
+        var slotVolumes = (await run.Api.ListVolumesAsync(null, ct)).Select(candidate => candidate.Name)
             .Where(name => SlotTemplates.Matches(volume, name)).ToArray();
-        if (members.Length > 0)
-            return (members, [volume]);
+        if (slotVolumes.Length > 0)
+            return (slotVolumes, [volume]);
         run.Error.WriteLine($"Warning: no volume matches {volume}, so only dumps of one member are listed. For other "
             + "snapshots, give the name of their volume.");
         return ([volume], []);

@@ -4,7 +4,7 @@ using Orchestrator.Client.Commands.Volumes;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <summary>A slot template is a volume name with <c>{{.Task.Slot}}</c>. Its members are the slots' volumes.</summary>
+/// <summary>A slot template is a volume name with <c>{{.Task.Slot}}</c>. It names one volume per slot.</summary>
 internal static class VolumeBackupCommand
 {
     private static readonly string[] Actions = ["--rm", "--show", "--cancel"];

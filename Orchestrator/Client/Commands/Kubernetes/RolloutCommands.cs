@@ -50,7 +50,7 @@ internal static class RolloutCommands
     };
 
     /// <summary>Finds all workloads first, so that a misspelt name changes nothing.</summary>
-    /// <param name="acceptsKind">a kind without a name stands for all its workloads</param>
+    /// <param name="acceptsKind">a kind without a name selects all its workloads</param>
     private static async Task<int> EachAsync(
         Invocation run, Func<KubeWorkload, Task<int>> act, bool acceptsKind, CancellationToken ct)
     {

@@ -12,13 +12,13 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
     private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
 
     /// <summary>How long a restarted node must stay healthy.</summary>
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan HealthyTime = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// A stopped daemon's node is still reported as ready for 15 s. If the version is unchanged, only a longer wait
     /// proves that a worker has reconnected.
     /// </summary>
-    private static readonly TimeSpan SettleSameVersion = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ReconnectTime = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(2);
 
@@ -157,7 +157,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         }
     }
 
-    /// <summary>Waits until one systemd invocation of the daemon has stayed healthy for the settle time.</summary>
+    /// <summary>Waits until one systemd invocation of the daemon has stayed healthy long enough.</summary>
     /// <returns>the running version</returns>
     private async Task<string> WaitHealthyAsync(
         Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
@@ -165,9 +165,9 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         var (plan, clock) = (_plans[machine], run.Context.Clock);
         var version = _versions.GetValueOrDefault(machine);
         var isSameVersion = version is null || version == before.ServerVersion;
-        var settle = plan is { Node: not null, IsManager: false } && isSameVersion ? SettleSameVersion : SettleTime;
+        var minHealthy = plan is { Node: not null, IsManager: false } && isSameVersion ? ReconnectTime : HealthyTime;
         var (healthyRun, since) = ("", 0L);
-        await machine.WaitAsync("come back healthy", timeout + settle, async () =>
+        await machine.WaitAsync("come back healthy", timeout + minHealthy, async () =>
         {
             var lastRun = healthyRun;
             healthyRun = ""; // any problem resets the timer
@@ -186,7 +186,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
             if (UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, version, info.Swarm, node) is { } problem)
                 return problem;
             (healthyRun, since) = (thisRun, thisRun == lastRun ? since : clock.GetTimestamp());
-            return clock.GetElapsedTime(since) >= settle ? null : "the daemon keeps restarting or disconnecting";
+            return clock.GetElapsedTime(since) >= minHealthy ? null : "the daemon keeps restarting or disconnecting";
         }, ct);
         return version!;
     }

@@ -53,7 +53,7 @@ internal static class StackPaths
             var notices = tasks.Select(task => task.Status)
                 .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))
                 .Select(status => $"{step.Name}: {status.Notice}").Distinct().ToList();
-            if (step.Wanted.Mounts().Any(mount => steps.SeededVolumes.Contains(mount.Source ?? "")))
+            if (step.Wanted.Mounts().Any(mount => steps.PopulatedVolumes.Contains(mount.Source ?? "")))
                 failures.AddRange(notices);
             else
                 ServiceUpdateCalls.Warn(run, notices);
@@ -61,7 +61,7 @@ internal static class StackPaths
         if (failures.Count > 0)
             throw new CliException(
                 ExitCode.NotConverged, "tasks do not have the local files of their project paths",
-                string.Join('\n', failures), PathUploads.SeedingHint);
+                string.Join('\n', failures), PathUploads.PopulateHint);
     }
 
     /// <summary>In another checkout, <c>./data</c> is another absolute path, which does not have the data.</summary>

@@ -57,8 +57,8 @@ internal sealed record StackSteps
     public IReadOnlyDictionary<string, IReadOnlyList<string>> AbsolutePaths { get; init; } =
         ImmutableDictionary<string, IReadOnlyList<string>>.Empty;
 
-    /// <inheritdoc cref="StackPlan.SeededVolumes"/>
-    public ImmutableHashSet<string> SeededVolumes { get; init; } = [];
+    /// <inheritdoc cref="StackPlan.PopulatedVolumes"/>
+    public ImmutableHashSet<string> PopulatedVolumes { get; init; } = [];
 
     public bool IsEmpty => Networks.IsEmpty && Removed.IsEmpty && Services.All(step => !step.IsChange)
         && Secrets.Concat(Configs).All(step => step.Kind == FileStepKind.None)
@@ -101,7 +101,7 @@ internal sealed record StackSteps
             UndeclaredBackups = Undeclared(plan, state),
             Folder = plan.Folder,
             ProjectPaths = plan.ProjectPaths,
-            SeededVolumes = plan.SeededVolumes,
+            PopulatedVolumes = plan.PopulatedVolumes,
             NewFolders = plan.LocalFolders.RemoveAll(folder =>
                 state.Services.Any(service => service.Spec.Mounts().Any(mount => mount.Source == folder))),
         };

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Turns services with <c>x-swarmnet-pod</c> (members) into containers in their owner's tasks.</summary>
+/// <summary>Turns services with <c>x-swarmnet-pod</c> into containers in their owner's tasks.</summary>
 internal static class ServicePod
 {
     public const string Key = "x-swarmnet-pod";
@@ -24,65 +24,66 @@ internal static class ServicePod
     /// <returns>null if no service joins the owner</returns>
     public static PodDto? Of(string owner, string? builtImage, Stack stack)
     {
-        var members = stack.Services.MembersOf(owner);
-        if (members.Count == 0)
+        var podContainers = stack.Services.PodContainersOf(owner);
+        if (podContainers.Count == 0)
             return null;
-        var containers = Sort(members, owner).Select(member => Plan(member, builtImage, stack)).ToList();
-        foreach (var duplicates in members.GroupBy(member => member.Name).Where(group => group.Count() > 1))
+        var planned = Sort(podContainers, owner).Select(container => Plan(container, builtImage, stack)).ToList();
+        foreach (var duplicates in podContainers.GroupBy(container => container.Name).Where(group => group.Count() > 1))
             duplicates.Last().Service.Error(
                 Key, $"another container of {owner} has the name {Excerpt.Of(duplicates.Key)}");
-        return new PodDto { Containers = containers };
+        return new PodDto { Containers = planned };
     }
 
     /// <summary>Init containers first, then sidecars, in file order, but each after its dependencies.</summary>
-    private static List<PodMember> Sort(IReadOnlyList<PodMember> members, string owner)
+    private static List<ComposePodContainer> Sort(IReadOnlyList<ComposePodContainer> podContainers, string owner)
     {
-        var (sorted, seen) = (new List<PodMember>(), new HashSet<string>(StringComparer.Ordinal));
-        foreach (var member in members.OrderBy(member => member.Kind != PodContainerDto.Init))
-            Visit(member);
+        var (sorted, seen) = (new List<ComposePodContainer>(), new HashSet<string>(StringComparer.Ordinal));
+        foreach (var container in podContainers.OrderBy(container => container.Kind != PodContainerDto.Init))
+            Visit(container);
         return sorted;
 
-        void Visit(PodMember member)
+        void Visit(ComposePodContainer container)
         {
-            if (!seen.Add(member.Key))
+            if (!seen.Add(container.Key))
             {
-                if (!sorted.Contains(member))
-                    member.Service.Error(DependsOn, $"dependency cycle: {member.Key} depends on itself");
+                if (!sorted.Contains(container))
+                    container.Service.Error(DependsOn, $"dependency cycle: {container.Key} depends on itself");
                 return;
             }
-            foreach (var (other, options) in member.Service.Children(DependsOn))
-                if (members.FirstOrDefault(candidate => candidate.Key == other) is { } sibling)
+            foreach (var (other, options) in container.Service.Children(DependsOn))
+                if (podContainers.FirstOrDefault(candidate => candidate.Key == other) is { } sibling)
                     Visit(sibling);
                 else
-                    member.Service.Error(DependsOn, other == owner
+                    container.Service.Error(DependsOn, other == owner
                         ? $"init containers and sidecars start before {owner}: remove this entry"
                         : $"{Excerpt.Of(other)} is not in the pod of {owner}: move this entry to {owner}",
                         options.Location);
-            sorted.Add(member);
+            sorted.Add(container);
         }
     }
 
-    private static PodContainerDto Plan(PodMember member, string? builtImage, Stack stack)
+    private static PodContainerDto Plan(ComposePodContainer container, string? builtImage, Stack stack)
     {
-        var (service, deployment) = (member.Service, new ServiceDeployment(member.Service));
-        RefuseTaskKeys(member, deployment.Section);
-        var (container, options) = ServicePlanner.Container(member.Key, service, stack);
+        var (service, deployment) = (container.Service, new ServiceDeployment(container.Service));
+        RefuseTaskKeys(container, deployment.Section);
+        var (spec, options) = ServicePlanner.Container(container.Key, service, stack);
         var labels = deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
         foreach (var label in labels.Keys.Where(label => !PerContainerOptions.Contains(label)))
-            deployment.Section.Error("labels", $"{Excerpt.Of(label)} {Misplaced(member)}");
-        if (ServiceBuild.Of(service, container.Image, stack) is { } build && build.Image != builtImage)
-            service.Error(ServiceBuild.Key, $"only the image of {member.Owner} can be built: use that image, or build "
+            deployment.Section.Error("labels", $"{Excerpt.Of(label)} {Misplaced(container)}");
+        if (ServiceBuild.Of(service, spec.Image, stack) is { } build && build.Image != builtImage)
+            service.Error(ServiceBuild.Key,
+                $"only the image of {container.Owner} can be built: use that image, or build "
                 + "this one with docker and send it with swarmnet image push");
-        if (member.Kind == PodContainerDto.Init)
-            RefuseSidecarOnlyKeys(service, container);
+        if (container.Kind == PodContainerDto.Init)
+            RefuseSidecarOnlyKeys(service, spec);
         options = options.SetItems(labels);
         var planned = new PodContainerDto
         {
-            Name = member.Name, Kind = member.Kind, ContainerSpec = container, Resources = deployment.Resources(),
+            Name = container.Name, Kind = container.Kind, ContainerSpec = spec, Resources = deployment.Resources(),
             Options = options.IsEmpty ? null : options,
         };
-        service.Ignore(StackAliases.ContainerName, $"the container is reached by the names of {member.Owner}");
-        service.Ignore(StackAliases.Links, $"set it in service {member.Owner}");
+        service.Ignore(StackAliases.ContainerName, $"the container is reached by the names of {container.Owner}");
+        service.Ignore(StackAliases.Links, $"set it in service {container.Owner}");
         IgnoredKeys.Warn(service);
         deployment.ReportUnknownKeys();
         service.ReportUnknownKeys();
@@ -90,55 +91,55 @@ internal static class ServicePod
     }
 
     /// <summary>Rejects task-level keys, except values that give the same behavior under Docker Compose.</summary>
-    private static void RefuseTaskKeys(PodMember member, Section deploy)
+    private static void RefuseTaskKeys(ComposePodContainer container, Section deploy)
     {
-        var service = member.Service;
+        var service = container.Service;
         foreach (var key in TaskKeys.Where(service.Has))
-            service.Error(key, Misplaced(member));
+            service.Error(key, Misplaced(container));
         foreach (var key in TaskDeployKeys.Where(deploy.Has))
-            deploy.Error(key, Misplaced(member));
-        if (service.Text("network_mode") is { } mode && mode != $"service:{member.Owner}")
-            service.Error("network_mode", Misplaced(member));
-        if ((service.Text("restart"), member.Kind) is not ((null, _) or ("no" or "false", PodContainerDto.Init)
+            deploy.Error(key, Misplaced(container));
+        if (service.Text("network_mode") is { } mode && mode != $"service:{container.Owner}")
+            service.Error("network_mode", Misplaced(container));
+        if ((service.Text("restart"), container.Kind) is not ((null, _) or ("no" or "false", PodContainerDto.Init)
             or ("always" or "unless-stopped", PodContainerDto.Sidecar)))
-            service.Error("restart", Misplaced(member));
+            service.Error("restart", Misplaced(container));
     }
 
-    private static void RefuseSidecarOnlyKeys(Section init, ContainerSpecDto container)
+    private static void RefuseSidecarOnlyKeys(Section init, ContainerSpecDto spec)
     {
         const string Problem = "does not apply to an init container: remove it, or use kind: sidecar";
-        if (container.Healthcheck?.Test is [not "NONE", ..])
+        if (spec.Healthcheck?.Test is [not "NONE", ..])
             init.Error("healthcheck", Problem);
         if (init.Has("pre_stop"))
             init.Error("pre_stop", Problem);
     }
 
-    private static string Misplaced(PodMember member) =>
-        $"applies to the whole task, not to one of its containers: set it in service {member.Owner}";
+    private static string Misplaced(ComposePodContainer container) =>
+        $"applies to the whole task, not to one of its containers: set it in service {container.Owner}";
 }
 
 /// <summary>A Compose service that runs as an init container or sidecar in the tasks of another, its owner.</summary>
 /// <param name="Key">its name in the file</param>
 /// <param name="Name">the container name</param>
-internal sealed record PodMember(string Key, Section Service, string Owner, string Kind, string Name)
+internal sealed record ComposePodContainer(string Key, Section Service, string Owner, string Kind, string Name)
 {
     private const int MaxNameLength = 63;
 
     /// <returns>null for an ordinary service</returns>
-    public static PodMember? Read(string key, Section service)
+    public static ComposePodContainer? Read(string key, Section service)
     {
         if (service.Child(ServicePod.Key) is not { } pod)
             return null;
-        var member = new PodMember(
+        var container = new ComposePodContainer(
             key, service, pod.Text("of") ?? "", pod.Choice("kind", PodContainerDto.Init, PodContainerDto.Sidecar) ?? "",
             pod.Text("name") ?? key.ToLowerInvariant().Replace('_', '-').Replace('.', '-'));
-        if (member.Owner.Length == 0 || !pod.Has("kind"))
+        if (container.Owner.Length == 0 || !pod.Has("kind"))
             pod.Error("of and kind are required, as in { of: web, kind: sidecar }");
-        if (member.Name is [] or ['-', ..] or [.., '-'] or { Length: > MaxNameLength } or PodNames.Main
-            || !member.Name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
-            pod.Error("name", $"\"{Excerpt.Of(member.Name)}\" is not a valid container name: use at most "
+        if (container.Name is [] or ['-', ..] or [.., '-'] or { Length: > MaxNameLength } or PodNames.Main
+            || !container.Name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
+            pod.Error("name", $"\"{Excerpt.Of(container.Name)}\" is not a valid container name: use at most "
                 + $"{MaxNameLength} lower-case letters, digits and inner hyphens, and not \"{PodNames.Main}\"");
         pod.ReportUnknownKeys();
-        return member;
+        return container;
     }
 }

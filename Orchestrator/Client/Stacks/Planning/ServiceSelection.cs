@@ -11,7 +11,7 @@ internal sealed class ServiceSelection
     private readonly Dictionary<string, ImmutableArray<string>> _profiles = new(StringComparer.Ordinal);
     private readonly OrderedDictionary<string, Section> _enabled = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Section> _disabled = new(StringComparer.Ordinal);
-    private readonly List<PodMember> _podMembers = [];
+    private readonly List<ComposePodContainer> _podContainers = [];
 
     public ServiceSelection(Section root, ImmutableArray<string> profiles)
     {
@@ -22,15 +22,15 @@ internal sealed class ServiceSelection
             _profiles[key] = [.. service.Texts(Profiles).Select(text => text.Text)];
             if (!_profiles[key].IsEmpty && !profiles.Contains(AllProfiles) && !_profiles[key].Intersect(profiles).Any())
                 _disabled[key] = service;
-            else if (PodMember.Read(key, service) is { } member)
-                _podMembers.Add(member);
+            else if (ComposePodContainer.Read(key, service) is { } container)
+                _podContainers.Add(container);
             else
                 _enabled[key] = service;
         }
         // The containers of a service whose profile is not enabled are left out with it.
-        foreach (var member in _podMembers.Where(member => member.Owner.Length > 0))
-            if (!Defines(member.Owner) || OwnerOf(member.Owner) is not null)
-                member.Service.Error(ServicePod.Key, ProblemOf(member.Owner)!);
+        foreach (var container in _podContainers.Where(container => container.Owner.Length > 0))
+            if (!Defines(container.Owner) || OwnerOf(container.Owner) is not null)
+                container.Service.Error(ServicePod.Key, ProblemOf(container.Owner)!);
         Aliases = new StackAliases(root, this);
         OneShots = ServiceOrder.OneShots(this);
     }
@@ -41,10 +41,11 @@ internal sealed class ServiceSelection
     public IReadOnlySet<string> OneShots { get; }
 
     /// <summary>The services that are the init containers and sidecars of this one.</summary>
-    public IReadOnlyList<PodMember> MembersOf(string key) => _podMembers.FindAll(member => member.Owner == key);
+    public IReadOnlyList<ComposePodContainer> PodContainersOf(string key) =>
+        _podContainers.FindAll(container => container.Owner == key);
 
     /// <returns>null unless the service is an init container or sidecar</returns>
-    public string? OwnerOf(string key) => _podMembers.Find(member => member.Key == key)?.Owner;
+    public string? OwnerOf(string key) => _podContainers.Find(container => container.Key == key)?.Owner;
 
     public IReadOnlyDictionary<string, Section> Enabled => _enabled;
 

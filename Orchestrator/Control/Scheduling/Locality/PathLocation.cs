@@ -2,20 +2,20 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Describes a service's home (the node that has its bind mount paths), and how to change it.</summary>
-/// <param name="home">that node and its paths; there is at least one path</param>
-public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, PathHome home)
+/// <summary>Describes the node to which a service's host paths pin it, and how to change it.</summary>
+/// <param name="pin">that node and its paths; there is at least one path</param>
+public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPathPin pin)
 {
-    public string Hostname => state.Node(home.NodeId)?.Description.Hostname ?? home.Hostname;
+    public string Hostname => state.Node(pin.NodeId)?.Description.Hostname ?? pin.Hostname;
 
     /// <summary>The path shown in messages. Prefers a writable one: data matters more than configuration.</summary>
-    public string Source => (home.Paths.FirstOrDefault(path => path.IsWritable) ?? home.Paths[0]).Source;
+    public string Source => (pin.Paths.FirstOrDefault(path => path.IsWritable) ?? pin.Paths[0]).Source;
 
     /// <param name="target">null suggests a node that suits the service</param>
     public string Advice(NodeId? target = null)
     {
         var node = target is { } id ? state.Node(id) : state.Nodes.Values
-            .Where(peer => peer.Id != home.NodeId && peer.IsSchedulable && PlacementFit.Allows(peer, spec))
+            .Where(peer => peer.Id != pin.NodeId && peer.IsSchedulable && PlacementFit.Allows(peer, spec))
             .MinBy(peer => peer.Description.Hostname != Hostname);
         var name = node?.Description.Hostname;
         // A host that has joined again shares its name with its old node.
@@ -24,7 +24,7 @@ public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, PathHome
             + $"{argument} {ShellWords.Quote(Source)}{Namespaces.Flag(spec.Namespace)}";
     }
 
-    public override string ToString() => home.Paths.Length == 1
+    public override string ToString() => pin.Paths.Length == 1
         ? $"path {Source} is on node {Hostname}"
-        : $"path {Source} and {home.Paths.Length - 1} more are on node {Hostname}";
+        : $"path {Source} and {pin.Paths.Length - 1} more are on node {Hostname}";
 }

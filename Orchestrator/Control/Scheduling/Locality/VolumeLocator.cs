@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Scheduling.Locality;
 /// <summary>Finds the nodes that have a task's data, and binds its volumes, within one scheduling run.</summary>
 /// <remarks>
 /// A copy is a named volume on one node, stored as a row. Binding assigns a task a copy, like a local PersistentVolume.
-/// A home is the node that has a service's bind mount paths. A hold reserves a copy for a backup, restore or move. A
+/// A pin names the node that has a service's host paths. A hold reserves a copy for a backup, restore or move. A
 /// sharer is a task that uses another task's network or volumes.
 /// </remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
@@ -37,21 +37,21 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
            select source.Id,
     ];
 
-    /// <summary>The home nodes of sharers, keyed by the service whose network or volumes they share.</summary>
-    private ILookup<ServiceId, NodeId> SharerHomes => field ??= (
+    /// <summary>The pinned nodes of sharers, keyed by the service whose network or volumes they share.</summary>
+    private ILookup<ServiceId, NodeId> SharerNodes => field ??= (
         from row in state.Placements.Values
-        where row.Home is not null
+        where row.Pin is not null
         let sharer = state.ServiceNamed(row.ServiceName)
         where sharer is not null
         from dependency in Dependencies.Of(sharer.Spec)
         let source = state.In(sharer.Namespace).ResolveService(dependency.Service)
-        where source is not null && PathHomes.Of(state, sharer.Spec) is not null
-        select (source.Id, row.Home!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
+        where source is not null && HostPathPins.Of(state, sharer.Spec) is not null
+        select (source.Id, row.Pin!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
 
     /// <summary>Data may restrict where tasks of this spec run.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
-        spec.Template.HasMounts() || HasStatefulSharer(service) || PathHomes.StoredFor(state, spec) is not null
-        || (!state.Placements.IsEmpty && SharerHomes.Contains(service))
+        spec.Template.HasMounts() || HasStatefulSharer(service) || HostPathPins.StoredFor(state, spec) is not null
+        || (!state.Placements.IsEmpty && SharerNodes.Contains(service))
         || (!Dependencies.Of(spec).IsEmpty && (_hasDumpLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading)));
 
     /// <summary>
@@ -83,28 +83,28 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             else
                 required.Add(location);
         }
-        if (policy != FailoverPolicy.Always && PathHomes.Of(state, spec) is { } home && IsRequired(home))
+        if (policy != FailoverPolicy.Always && HostPathPins.Of(state, spec) is { } pin && IsRequired(pin))
         {
-            var path = new PathLocation(state, spec, home);
-            required.Add(new(path.Source, [(home.NodeId, path.Hostname)]) { Path = path });
+            var path = new PathLocation(state, spec, pin);
+            required.Add(new(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
         }
         if (own.Count == 0)
             AddFallbackNodes(own, task, spec);
         own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
 
-        // If no node met the constraints at deployment, the home is unconfirmed until the first task runs.
-        bool IsRequired(PathHome home) => policy == FailoverPolicy.Never
-            ? home.IsConfirmed || state.Node(home.NodeId) is not { } node || PlacementFit.Allows(node, spec)
-            : !isRebalanced && !IsLostFor(home.NodeId, task, spec);
+        // If no node met the constraints at deployment, the pin is unconfirmed until the first task runs.
+        bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
+            ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, spec)
+            : !isRebalanced && !IsLostFor(pin.NodeId, task, spec);
     }
 
-    /// <summary>Prefers a home node, or else the slot's last node if data may have been left there.</summary>
+    /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
     private void AddFallbackNodes(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
     {
-        preferred.AddRange(PathHomes.StoredFor(state, spec) is { Paths.IsEmpty: true } home
-            ? [home.NodeId]
-            : SharerHomes[task.ServiceId]);
+        preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
+            ? [pin.NodeId]
+            : SharerNodes[task.ServiceId]);
         if (preferred.Count > 0 || LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
             return;
         if (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData) || HasStatefulSharer(task.ServiceId))
@@ -160,12 +160,12 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
             && old.Status.State.HoldsResources() && ServiceNameOf(old) == ServiceNameOf(task));
 
-    public bool HasNewVolume(ServiceTask task) => state.Level >= Formats.Volumes && LastRunOf(task) is null
+    public bool HasNewVolume(ServiceTask task) => state.Format >= Formats.Volumes && LastRunOf(task) is null
         && VolumeMounts.Of(state, task).Any(
             mount => VolumeMounts.IsLocal(mount.Mount) && _draft.CopiesOf(mount.Name).Count == 0);
 
     /// <returns>the rows to store together with the placement</returns>
-    public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => state.Level < Formats.Volumes
+    public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => state.Format < Formats.Volumes
         ? []
         : [.. VolumeMounts.Of(state, task).Select(mount => Bind(task, mount, node)).OfType<Volume>()];
 
@@ -218,7 +218,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             {
                 IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
                 // Its data is outdated, so it gets a new lineage, which identifies one history of a volume's data.
-                Origin = state.Level < Formats.Pods ? "" : NewRow(task, name, node).Id,
+                Origin = state.Format < Formats.Pods ? "" : NewRow(task, name, node).Id,
             }
             : NewCopy(task, name, node);
 
@@ -226,7 +226,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         // While an older manager prevents storing volumes, the task history is all there is.
-        if (state.Level < Formats.Volumes)
+        if (state.Format < Formats.Volumes)
             return On(VolumeMounts.IsLocal(mount.Mount) && LastRunOf(task) is { } last
                 && state.Node(last.NodeId!.Value) is { } node ? [node] : []);
         if (_draft.OfSlot(mount.Name, state.NameOf(task)) is { } own)
@@ -276,7 +276,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
 
-    private string ServiceNameOf(ServiceTask task) => PathHomes.KeyOf(state.SpecOf(task));
+    private string ServiceNameOf(ServiceTask task) => HostPathPins.KeyOf(state.SpecOf(task));
 
     private bool HasStatefulSharer(ServiceId service) =>
         !state.Volumes.IsEmpty && WithStatefulSharers.Contains(service);

@@ -17,7 +17,7 @@ public sealed class RebalancingController : IController
     private const int ObservedMoves = 50;
 
     /// <summary>How long node states must be stable first, because nodes often return together.</summary>
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(30);
 
     /// <summary>Usage snapshots wake no controller, so the loads are polled.</summary>
     private static readonly TimeSpan LoadCheckPeriod = TimeSpan.FromSeconds(30);
@@ -50,8 +50,8 @@ public sealed class RebalancingController : IController
         _isUsed = services.Length > 0;
         if (!_isUsed)
             return new([], null);
-        if (LastChange(state, now) is { } last && last + SettleTime > now)
-            return new([], last + SettleTime);
+        if (LastChange(state, now) is { } last && last + StableTime > now)
+            return new([], last + StableTime);
         var scope = new RebalanceScope(services, MaxMovesInProgress, WithLocalData: false)
         {
             IncludesAbandoned = false, MinAge = MinAge,
@@ -68,7 +68,7 @@ public sealed class RebalancingController : IController
         if (byUsage.Length > 0)
             return new(transactions, now + LoadCheckPeriod);
         var hasTemporaryObstacle = plan.LeftAlone.Any(skipped => skipped.IsTemporary);
-        return new(transactions, hasTemporaryObstacle ? now + SettleTime : CooldownEnd(state, services, now));
+        return new(transactions, hasTemporaryObstacle ? now + StableTime : CooldownEnd(state, services, now));
     }
 
     /// <summary>Plans moves without starting them, to record which nodes have a load-based move.</summary>

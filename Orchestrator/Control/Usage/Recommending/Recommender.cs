@@ -20,7 +20,7 @@ public sealed record TaskSizing(ResourceSetting Cpu, ResourceSetting Memory)
     }
 
     public static bool HasSidecars(TaskTemplate template) =>
-        template.PodContainers().Any(member => member.Kind == PodContainerKind.Sidecar);
+        template.PodContainers().Any(container => container.Kind == PodContainerKind.Sidecar);
 }
 
 /// <param name="Proposed">null if there is too little data</param>

@@ -92,8 +92,8 @@ public static class DrainMoves
     private static IEnumerable<Node> TargetsOf(StateSnapshot state, MoveGroup group)
     {
         var peerNodes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)
-            .SelectMany(service => MemberServices.OthersOf(state, service))
-            .SelectMany(member => state.TasksOf(member.Id).Values).Where(task => task.Desired <= TaskState.Complete)
+            .SelectMany(service => DatabasePeers.OthersOf(state, service))
+            .SelectMany(peer => state.TasksOf(peer.Id).Values).Where(task => task.Desired <= TaskState.Complete)
             .Select(task => task.NodeId ?? task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Where(node => node.IsSchedulable && MemoryPressure.Of(node) is null)
             .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))

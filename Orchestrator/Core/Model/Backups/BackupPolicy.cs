@@ -90,7 +90,7 @@ public sealed record BackupSettings
     [Key(5)] public TimeSpan MaxDowntime { get; init; }
 
     /// <summary>Only one of a database's replicas is dumped. Runs and snapshots have the template's name.</summary>
-    [Key(6)] public bool DumpsOneMember { get; init; }
+    [Key(6)] public bool DumpsOneReplica { get; init; }
 
     /// <summary>Reads a dump from standard input, in a restore that names no command.</summary>
     [Key(7)] public ImmutableArray<string> RestoreCommand { get; init; } = [];

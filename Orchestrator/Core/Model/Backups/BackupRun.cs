@@ -83,7 +83,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     [Key(26)] public bool IsOnNetworkStorage { get; init; }
 
     /// <summary>The replica that runs the command; null unless <see cref="Volume"/> is a slot template.</summary>
-    [Key(27)] public BackupMember? Member { get; init; }
+    [Key(27)] public BackupReplica? Replica { get; init; }
 
     /// <summary>The dump is loaded into a new copy of the volume instead of the running task.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }

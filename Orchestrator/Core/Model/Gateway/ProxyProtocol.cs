@@ -107,8 +107,8 @@ public sealed record ProxyTask
     /// <summary>It runs on another node.</summary>
     [Key(7)] public bool IsRemote { get; init; }
 
-    /// <inheritdoc cref="RoutedTask.IsStandby"/>
-    [Key(8)] public bool IsStandby { get; init; }
+    /// <inheritdoc cref="RoutedTask.IsFallback"/>
+    [Key(8)] public bool IsFallback { get; init; }
 }
 
 [MessagePackObject]

@@ -271,11 +271,11 @@ public sealed record RoutedTask
     /// <summary>Nodes before version 0.5 use the route's own port and protocol.</summary>
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
-    /// <summary>An old task whose successor is on trial. Proxies use it only if no other task can be reached.</summary>
-    [Key(18)] public bool IsStandby { get; init; }
+    /// <summary>An old task with an unproven successor. Proxies use it only if no other task is reachable.</summary>
+    [Key(18)] public bool IsFallback { get; init; }
 
     /// <summary>A new task within its <c>minReadySeconds</c>. Proxies from 0.5 on use it, though not serving.</summary>
-    [Key(19)] public bool IsOnTrial { get; init; }
+    [Key(19)] public bool AwaitsMinReady { get; init; }
 
     /// <summary>True for a standalone container that is attached to the network.</summary>
     public bool IsStandalone => string.IsNullOrEmpty(Service.Value);

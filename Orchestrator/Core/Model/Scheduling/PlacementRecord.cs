@@ -18,7 +18,7 @@ public sealed record PlacementRecord : IStoreObject
     [Key(2)] public ImmutableArray<string> Nodes { get; init; } = [];
 
     /// <summary>The node with the service's relative bind mounts (project paths); null if there are none.</summary>
-    [Key(3)] public PathHome? Home { get; init; }
+    [Key(3)] public HostPathPin? Pin { get; init; }
 
     public string Namespace => ServiceName[..Math.Max(0, ServiceName.IndexOf('/', StringComparison.Ordinal))];
 

@@ -200,7 +200,7 @@ public sealed record Assignment
     /// Like Kubernetes' <c>minReadySeconds</c>. If not null, the task counts as running only after it has listened on
     /// its HTTP ports and been ready for this long. Can change while the task starts.
     /// </summary>
-    [Key(26)] public TimeSpan? Trial { get; init; }
+    [Key(26)] public TimeSpan? MinReady { get; init; }
 
     /// <inheritdoc cref="ServiceTask.StartsAfter"/>
     [Key(27)] public TaskId? StartsAfter { get; init; }
@@ -215,10 +215,10 @@ public sealed record Assignment
     [Key(29)] public bool MustListen { get; init; }
 
     /// <summary>
-    /// The old tasks stay as a fallback (standbys) until the <see cref="Trial"/> ends, so a task that has passed a
-    /// health check or probe counts as running at once. Agents before version 0.5 keep it in Starting instead.
+    /// The old tasks stay as fallbacks until the <see cref="MinReady"/> period ends, so a task that has passed a health
+    /// check or probe counts as running at once. Agents before version 0.5 keep it in Starting instead.
     /// </summary>
-    [Key(30)] public bool HasStandby { get; init; }
+    [Key(30)] public bool HasFallback { get; init; }
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";

@@ -15,8 +15,8 @@ public static class ReleasedTexts
     public const string HostShutdown = "ended by a shutdown of the host";
     public const string EngineShutdown = "ended by a shutdown of the engine";
     public const string EngineOutage = "the container ended while the engine was unavailable";
-    public const string NodeTrial = "checking that the task keeps running before it receives requests";
-    public const string LeaderTrial = "the leader checks that the task listens and keeps running";
+    public const string NodeMinReadyWait = "checking that the task keeps running before it receives requests";
+    public const string LeaderMinReadyWait = "the leader checks that the task listens and keeps running";
     public const string RollbackRequested = "manually requested rollback";
     public const string CanaryAnalysis = "canary analysis: ";
     public const string CanaryPromoted = "canary promoted: ";
@@ -56,11 +56,11 @@ public static class ReleasedTexts
 
     public static bool HasUnappliedUploads(TaskStatus status) => Starts(status.Notice, UploadNames.NotApplied);
 
-    public static TrialKind TrialOf(TaskStatus status) => status.Message switch
+    public static MinReadyKind MinReadyOf(TaskStatus status) => status.Message switch
     {
-        NodeTrial => TrialKind.Node,
-        LeaderTrial => TrialKind.Leader,
-        _ => TrialKind.None,
+        NodeMinReadyWait => MinReadyKind.Node,
+        LeaderMinReadyWait => MinReadyKind.Leader,
+        _ => MinReadyKind.None,
     };
 
     public static UpdateReason ReasonOf(UpdateStatus status) => status.Message switch
@@ -77,7 +77,7 @@ public static class ReleasedTexts
     public static string WaitOf(UpdateStatus status) =>
         Starts(status.Message, CanaryAnalysis) ? status.Message[CanaryAnalysis.Length..].Split(" (")[0] : "";
 
-    /// <summary>Needed for the snapshots of version 0.3, which have no lineage tags.</summary>
+    /// <summary>Needed for the snapshots of version 0.3, which have no data identity (lineage) tags.</summary>
     public static bool FoundReplacedVolume(BackupRun run) => Has(run.Warning, VolumeReplaced);
 
     private static string ContainerOf(TaskStatus status)

@@ -76,7 +76,7 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>When the task was first reported running; null before that, or under a leader of version 0.1.</summary>
     [Key(13)] public DateTimeOffset? RunningSince { get => _runningSince.Value; init => _runningSince = new(value); }
 
-    /// <summary>The node that a task of a global service or job is bound to; otherwise null.</summary>
+    /// <summary>The node that a task of a global service or job is pinned to; otherwise null.</summary>
     [Key(14)] public NodeId? PinnedNode
     {
         get => _rare.PinnedNode;

@@ -40,8 +40,8 @@ public enum TaskErrorKind
     EngineEvent = 4,
 }
 
-/// <summary>How a new task spends its <see cref="Assignment.Trial"/>, Kubernetes' <c>minReadySeconds</c>.</summary>
-public enum TrialKind
+/// <summary>How a new task spends its <see cref="Assignment.MinReady"/>, Kubernetes' <c>minReadySeconds</c>.</summary>
+public enum MinReadyKind
 {
     None = 0,
 
@@ -52,5 +52,5 @@ public enum TrialKind
     Leader = 2,
 
     /// <summary>The task already serves, and the old task keeps running as a fallback.</summary>
-    Standby = 3,
+    WithFallback = 3,
 }

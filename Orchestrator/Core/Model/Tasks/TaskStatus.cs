@@ -89,11 +89,11 @@ public sealed record TaskStatus
         init => _rare = value == StoredDetails ? _rare : _rare with { Details = value };
     }
 
-    /// <summary>A new task's trial is Kubernetes' <c>minReadySeconds</c>. Read <see cref="Trial"/>.</summary>
-    [Key(15)] public TrialKind StoredTrial
+    /// <summary>How a new task spends its min-ready period. Read <see cref="MinReady"/>.</summary>
+    [Key(15)] public MinReadyKind StoredMinReady
     {
-        get => _rare.Trial;
-        init => _rare = value == StoredTrial ? _rare : _rare with { Trial = value };
+        get => _rare.MinReady;
+        init => _rare = value == StoredMinReady ? _rare : _rare with { MinReady = value };
     }
 
     /// <summary>A volume did not get its uploaded files. <see cref="Notice"/> names it.</summary>
@@ -111,10 +111,11 @@ public sealed record TaskStatus
 
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? ReleasedTexts.DetailsOf(this);
 
-    public TrialKind Trial => StoredTrial == TrialKind.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
+    public MinReadyKind MinReady =>
+        StoredMinReady == MinReadyKind.None ? ReleasedTexts.MinReadyOf(this) : StoredMinReady;
 
-    /// <summary>The task has run, but its node has not confirmed that it stayed ready for its whole trial.</summary>
-    public bool IsOnTrial => StoredTrial == TrialKind.Standby;
+    /// <summary>The task has run, but its node has not confirmed the end of its min-ready period.</summary>
+    public bool AwaitsMinReady => StoredMinReady == MinReadyKind.WithFallback;
 
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
     public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
@@ -138,7 +139,7 @@ public sealed record TaskStatus
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
         ImmutableArray<PodContainerStatus> Containers, SuspensionStatus? Suspension, int Restarts,
-        ImmutableArray<string> ImageVolumes, TaskError? Details = null, TrialKind Trial = TrialKind.None,
+        ImmutableArray<string> ImageVolumes, TaskError? Details = null, MinReadyKind MinReady = MinReadyKind.None,
         DateTimeOffset? OutOfMemoryAt = null)
     {
         public static readonly RareFields None = new("", [], "", null, [], null, 0, []);

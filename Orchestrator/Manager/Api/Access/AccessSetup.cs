@@ -12,7 +12,7 @@ internal static class AccessSetup
     /// <param name="feature">in the plural, for the error while a manager runs version 0.2 or earlier</param>
     public static Task EnsureAsync(ManagerContext manager, string feature, CancellationToken ct)
     {
-        ClusterLevel.Require(manager, Formats.Teams, feature);
+        ClusterFormat.Require(manager, Formats.Teams, feature);
         return manager.CommitAsync(
             state => state.Access is null ? [Change.Create(ApiAuthority.Create(manager.Time.GetUtcNow()))] : [], ct);
     }

@@ -44,7 +44,7 @@ internal static class BackupDiagnosis
                 + ". Unless it is a shared mount, each node has its own, and the backups are lost with the node");
         if (policy.Settings.Consistency == BackupConsistency.Live)
             warnings.Add("a live copy of a database may be unusable: prefer --consistency stop, or a dump --command");
-        if (policy.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true, DumpsOneMember: false })
+        if (policy.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true, DumpsOneReplica: false })
             warnings.Add($"the policy of {policy.Volume} has no restore command (--restore-command), so node replace "
                 + "cannot restore its dumps");
         warnings.AddRange(BackupCoverage.WarningsOf(state, policy));

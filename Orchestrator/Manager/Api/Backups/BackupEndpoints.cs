@@ -13,7 +13,7 @@ using Orchestrator.Manager.Leader.Backups;
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>The backups of volumes. The same routes for the cluster state need a cluster-wide role.</summary>
-/// <remarks>A run is one backup or restore. A template is a volume name that stands for one volume per slot.</remarks>
+/// <remarks>A run is one backup or restore. A template is a volume name that expands to one volume per slot.</remarks>
 internal sealed class BackupEndpoints(ApiContext context)
 {
     public const string Kind = "volume-backup";
@@ -200,7 +200,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var copies = BackupCatalog.ActiveCopies(state, ns, name);
         if (BackupPolicy.IsTemplate(name))
         {
-            if (MemberRun.FolderNode(state, ns, name, repository) is { } last)
+            if (ReplicaRun.FolderNode(state, ns, name, repository) is { } last)
                 return state.Node(last)!;
             copies = [.. BackupCatalog.CopiesMatching(state, ns, name)];
         }

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>A run is one backup or restore. A member is one replica of a database, with its own volume.</summary>
+/// <summary>A run is one backup or restore. The API's "member" is one replica of a database.</summary>
 internal static class BackupMapper
 {
     public static BackupStatusDto Write(BackupStatus status) => new()
@@ -59,7 +59,7 @@ internal static class BackupMapper
             MaxDowntime = isCluster || settings.Consistency != BackupConsistency.Stop
                 ? null
                 : settings.MaxDowntime.Ticks * TimeSpan.NanosecondsPerTick,
-            Members = settings.DumpsOneMember ? "one" : "all",
+            Members = settings.DumpsOneReplica ? "one" : "all",
             Stack = Wire.OrNull(stack),
         };
     }
@@ -68,7 +68,7 @@ internal static class BackupMapper
     {
         Id = run.Id,
         Volume = run.Volume,
-        Member = Wire.OrNull(run.Member?.Volume ?? ""),
+        Member = Wire.OrNull(run.Replica?.Volume ?? ""),
         Operation = run.IsRestore ? "restore" : "backup",
         Phase = run.Phase.ToString().ToLowerInvariant(),
         Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,

@@ -10,7 +10,7 @@ using Orchestrator.Manager.Api.Common;
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>Validates backup requests. Pure. An invalid value throws an <see cref="ApiException"/>.</summary>
-/// <remarks>A member is one replica of a database. If all members have the same data, one dump covers them.</remarks>
+/// <remarks>The API's "members" are database replicas. If they have the same data, one dump covers all.</remarks>
 internal static partial class BackupRequests
 {
     public const int MaxNameLength = 255;
@@ -84,7 +84,7 @@ internal static partial class BackupRequests
             Consistency = consistency,
             Command = command,
             RestoreCommand = Command(dto.RestoreCommand),
-            DumpsOneMember = dto.Members == "one",
+            DumpsOneReplica = dto.Members == "one",
             MaxDowntime = downtime,
             Retention = new BackupRetention
             {

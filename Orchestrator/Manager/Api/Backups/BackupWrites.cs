@@ -53,8 +53,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             BackupRequests.VolumeName(_ns, name);
         var old = Stored;
         var settings = BackupRequests.Settings(WithKeptSettings(dto), name);
-        if (settings is { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false })
-            ClusterLevel.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
+        if (settings is { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false })
+            ClusterFormat.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
         var stack = dto.Stack is { Length: > 0 } declared ? AdmitStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
@@ -103,7 +103,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     public BackupRun[] Start(bool acceptsData)
     {
         if (acceptsData)
-            ClusterLevel.Require(manager, Formats.DataSafety, "backups with --accept");
+            ClusterFormat.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;
         var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == SavedAs).ToArray();
         if (volumes.Length == 0)
@@ -123,11 +123,11 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var unfinished = Runs.Where(run => !run.IsFinished).ToArray();
         return unfinished.Length > 0
             ? unfinished.Where(run => run.Error.Length == 0).Select(
-                run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Level >= Formats.Version05 }))
+                run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Format >= Formats.Version05 }))
             : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
     }
 
-    /// <summary>For a dump policy, the stored commands and members apply where the request omits them.</summary>
+    /// <summary>For a dump policy, the stored commands and <c>Members</c> apply unless the request sets them.</summary>
     private BackupPolicyDto WithKeptSettings(BackupPolicyDto dto)
     {
         if (Stored?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
@@ -136,7 +136,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         {
             Command = dto.Command ?? stored.Command,
             RestoreCommand = dto.RestoreCommand ?? stored.RestoreCommand,
-            Members = dto.Members ?? (stored.DumpsOneMember ? "one" : "all"),
+            Members = dto.Members ?? (stored.DumpsOneReplica ? "one" : "all"),
         };
     }
 
@@ -156,7 +156,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     private string AdmitStack(string stack)
     {
-        ClusterLevel.Require(manager, Formats.DataSafety, "backup policies in stacks and claims");
+        ClusterFormat.Require(manager, Formats.DataSafety, "backup policies in stacks and claims");
         TextChecks.NoControls("the stack", stack);
         if (name.Length == 0 || stack.Length > BackupRequests.MaxNameLength)
             throw ApiException.Bad("invalid stack: expected the name of a stack, in the policy of a volume");

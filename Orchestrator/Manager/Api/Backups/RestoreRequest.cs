@@ -21,7 +21,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         var planner = new RestorePlanner(state, _ns, name, new RestoreOptions(
             HasSource: dto.From is not null, HasRepository: dto.Repository is not null,
             HasCommand: dto.Command is [_, ..], dto.Node, text => Lookups.Node(state, text),
-            (format, feature) => ClusterLevel.Require(manager, format, feature)));
+            (format, feature) => ClusterFormat.Require(manager, format, feature)));
         planner.RequireNoConflict();
         var source = dto.From is { } from ? BackupRequests.VolumeName(_ns, from) : name;
         var writes = new BackupWrites(manager, state, planner.PolicyVolume(source));

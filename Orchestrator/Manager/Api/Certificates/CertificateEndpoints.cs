@@ -72,7 +72,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, CertificateJson.Wire.AcmeSettingsDto);
         if (DnsDomainWrites.IsRequested(request))
-            ClusterLevel.Require(manager, Formats.DataSafety, "DNS-01 challenges");
+            ClusterFormat.Require(manager, Formats.DataSafety, "DNS-01 challenges");
         await manager.CommitAsync(
             state => AcmeSettingsWrites.Update(state, request, manager.Caller, manager.Time.GetUtcNow()),
             http.RequestAborted);

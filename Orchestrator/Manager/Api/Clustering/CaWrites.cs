@@ -18,7 +18,7 @@ internal static class CaWrites
     public static Cluster Begin(Cluster cluster, CaConfigDto? config, ManagerContext manager)
     {
         var state = manager.Store.Current;
-        ClusterLevel.Require(manager, Formats.Teams, "CA rotations");
+        ClusterFormat.Require(manager, Formats.Teams, "CA rotations");
         if (cluster.Rotation is not null)
             throw ApiException.Conflict("a CA rotation is already in progress"
                 + (PendingNodes(state) is [_, ..] pending ? $", and is waiting for {Summarize(pending)}" : ""));

@@ -26,12 +26,12 @@ internal static class ClusterWrites
         };
         TextChecks.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);
         if (next.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label))
-            ClusterLevel.Require(manager, Formats.Volumes, "volume failover settings");
+            ClusterFormat.Require(manager, Formats.Volumes, "volume failover settings");
         if (MemoryPressure.EvictsTasks(next.Spec))
-            ClusterLevel.Require(manager, Formats.Usage, "evictions under memory pressure");
+            ClusterFormat.Require(manager, Formats.Usage, "evictions under memory pressure");
         if (next.Spec.PrometheusCredentials.Length > 0)
-            ClusterLevel.Require(manager, Formats.Usage, "credentials for Prometheus");
-        UsagePlacement.RequireLevel(manager, next.Spec, cluster.Spec);
+            ClusterFormat.Require(manager, Formats.Usage, "credentials for Prometheus");
+        UsagePlacement.RequireFormat(manager, next.Spec, cluster.Spec);
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);
@@ -54,7 +54,7 @@ internal static class ClusterWrites
             return rotate
                 ? throw ApiException.Bad("cannot rotate because autolock is not turned on")
                 : cluster with { UnlockKey = "" };
-        ClusterLevel.Require(manager, Formats.Teams, "locked managers");
+        ClusterFormat.Require(manager, Formats.Teams, "locked managers");
         return rotate || cluster.UnlockKey.Length == 0
             ? cluster with { UnlockKey = UnlockKeys.Create(manager.Ids) }
             : cluster;

@@ -19,7 +19,7 @@ internal static class Proposals
     public static Task<Applied> ProposeAsync(
         this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
     {
-        ClusterLevel.RequireKinds(manager, changes);
+        ClusterFormat.RequireKinds(manager, changes);
         var transaction = Transaction.Of(changes) with { At = manager.Time.GetUtcNow() };
         // A dry run must not appear in the metrics and traces of commits.
         return manager.IsDryRun

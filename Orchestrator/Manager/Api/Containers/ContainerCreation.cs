@@ -47,7 +47,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
 
     private async Task<JsonNode> RunAsync(CancellationToken ct)
     {
-        ClusterLevel.Require(_manager, Formats.Standalones, "standalone containers");
+        ClusterFormat.Require(_manager, Formats.Standalones, "standalone containers");
         var before = _manager.Store.Current;
         ImagePolicy.Require(before, request.Image);
         var surveys = await view.CallAllAsync(

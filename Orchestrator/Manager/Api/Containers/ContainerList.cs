@@ -84,7 +84,8 @@ internal static class ContainerList
         return containers;
     }
 
-    private static bool IsNonMainContainer(JsonNode container) => container.Field("Labels").Text(LabelNames.Member)
+    private static bool IsNonMainContainer(JsonNode container) =>
+        container.Field("Labels").Text(LabelNames.PodContainer)
         .StartsWith($"{container.Field("Labels").Text(LabelNames.TaskId)}/", StringComparison.Ordinal);
 
     /// <summary>The containers of an unreachable node, as far as the cluster state knows them.</summary>

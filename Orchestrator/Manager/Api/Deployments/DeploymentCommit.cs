@@ -22,7 +22,7 @@ internal sealed class DeploymentCommit
     /// <param name="namespaces">the stored names of the namespaces with the stack's objects</param>
     public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> namespaces)
     {
-        ClusterLevel.Require(manager, Formats.Version05, "stored deployments");
+        ClusterFormat.Require(manager, Formats.Version05, "stored deployments");
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
         Scratch = new ScratchCluster(manager, isSubmission: true);
         foreach (var ns in _namespaces.Where(HasHistory))

@@ -161,7 +161,7 @@ internal sealed class DryRunRequest(
         if (!WritesService)
             return body;
         var spec = RequestBody.Parse(body, WireJson.Default.ServiceSpecDto);
-        var containers = (spec.TaskTemplate?.Pod?.Containers ?? []).Select(member => member?.ContainerSpec);
+        var containers = (spec.TaskTemplate?.Pod?.Containers ?? []).Select(item => item?.ContainerSpec);
         foreach (var container in containers.Append(spec.TaskTemplate?.ContainerSpec))
         {
             foreach (var secret in container?.Secrets ?? [])

@@ -17,7 +17,7 @@ internal sealed class ScratchCluster : IProposer
         _store.Reset(Start = real.Store.Current);
         Manager = real with
         {
-            Store = _store, Proposer = new LevelGuard(_store, this), IsDryRun = true, IsSubmission = isSubmission,
+            Store = _store, Proposer = new FormatGuard(_store, this), IsDryRun = true, IsSubmission = isSubmission,
             Audit = null, QuotaWrites = new(StringComparer.Ordinal),
         };
     }

@@ -27,7 +27,7 @@ internal static class PlacementUpdate
         };
         if (!Canonical.Same(old, next))
         {
-            ClusterLevel.Require(manager, Formats.DataSafety, "the gateway's ports and constraints");
+            ClusterFormat.Require(manager, Formats.DataSafety, "the gateway's ports and constraints");
             CheckPorts(state, old, next, apiPort);
             CheckNodes(state, next);
             if (RouteAdmission.PlacementConflict(state, next) is { } conflict)

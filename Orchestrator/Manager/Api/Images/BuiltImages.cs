@@ -24,7 +24,7 @@ internal static class BuiltImages
         if (state.Access is { AllowedRegistries.IsEmpty: false })
             manager.Require(PushAny, "this cluster restricts registries, so push the image to an allowed registry");
         // An older manager would let other namespaces run the image.
-        ClusterLevel.Require(manager, Formats.DataSafety, "private images");
+        ClusterFormat.Require(manager, Formats.DataSafety, "private images");
         // These services may get the image from a deploy webhook, or from another user's update.
         var repository = PrivateImages.RepositoryOf(image.Text);
         foreach (var service in state.Services.Values)

@@ -71,7 +71,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     private async Task PlanAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
+        ClusterFormat.Require(manager, Formats.PushedImages, "image pushes");
         var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
         var name = RequirePushed(request.Image);
         if (!manager.Caller.Has(new Permission(Verb.Plan, "image")))
@@ -103,7 +103,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     private async Task PushAsync(HttpContext http)
     {
         var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
-        ClusterLevel.Require(manager, Formats.PushedImages, "image pushes");
+        ClusterFormat.Require(manager, Formats.PushedImages, "image pushes");
         StreamingBody.Allow(http);
         var name = RequirePushed(http.Argument("image"));
         BuiltImages.RequirePush(manager, name);

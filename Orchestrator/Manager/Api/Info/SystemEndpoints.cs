@@ -28,7 +28,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         http,
         new FeaturesDto
         {
-            Pods = true, Format = Transaction.CurrentFormat, ClusterFormat = context.Manager?.Store.Current.Level ?? 0,
+            Pods = true, Format = Transaction.CurrentFormat, ClusterFormat = context.Manager?.Store.Current.Format ?? 0,
             Index = context.Manager?.Store.Current.Index ?? 0,
         },
         FeatureJson.Wire.FeaturesDto);

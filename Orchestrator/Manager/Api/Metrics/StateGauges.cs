@@ -59,7 +59,7 @@ internal static class StateGauges
     private static IEnumerable<Measurement<long>> Problems(ManagerContext manager)
     {
         var (state, group) = (manager.Store.Current, manager.Group.Status);
-        var canStore = state.Level >= Formats.Version05 && group.Margin >= 0;
+        var canStore = state.Format >= Formats.Version05 && group.Margin >= 0;
         var problems = canStore
             ? state.All(StoredKinds.Problems).Values.Select(open => (open.Id, open.IsCritical))
             : ClusterProblems.Of(state, group, manager.Time.GetUtcNow()).Select(found => (found.Id, found.IsCritical));

@@ -20,7 +20,7 @@ internal static class NetworkWrites
     {
         NetworkValidator.Check(spec);
         NetworkPrivileges.RequireToCreate(manager.Caller, spec);
-        ClusterLevel.Require(manager, Formats.Networks, "networks");
+        ClusterFormat.Require(manager, Formats.Networks, "networks");
         var network = new SwarmNetwork
         {
             Id = NetworkId.From(manager.Ids.Next()), Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Spec = spec,

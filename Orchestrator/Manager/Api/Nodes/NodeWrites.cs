@@ -25,7 +25,7 @@ internal static class NodeWrites
             throw ApiException.Bad(problem);
         UsagePlacement.Check(manager, spec, before);
         if (spec.Labels.ContainsKey(LabelNames.MoveVolumes) && !before.Labels.ContainsKey(LabelNames.MoveVolumes))
-            ClusterLevel.Require(manager, Formats.Pods, "volume moves");
+            ClusterFormat.Require(manager, Formats.Pods, "volume moves");
         return manager.CommitAsync(state =>
         {
             var node = Lookups.Node(state, target.Name);

@@ -63,7 +63,7 @@ internal sealed class SignInEndpoints(ApiContext context)
         if (manager.State.All(StoredKinds.IdentityProviders).GetValueOrDefault(name) is not { SignIn: true } provider)
             throw ApiException.Missing($"identity provider {name} does not exist, or offers no login");
         // A manager of version 0.3 is still in the cluster, and FormatMigration has not marked the provider yet.
-        if (manager.State.Level < Formats.DataSafety)
+        if (manager.State.Format < Formats.DataSafety)
             provider = provider with { AddsOfflineScope = true };
         if (http.Request.ContentLength is not <= RequestBody.SmallLimit)
             throw new ApiException(StatusCodes.Status413PayloadTooLarge,

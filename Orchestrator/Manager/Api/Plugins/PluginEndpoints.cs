@@ -56,7 +56,7 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         var (manager, name, ct) = (context.RequireManager(http), NameOf(http), http.RequestAborted);
         var request = await RequestBody.ReadAsync(http, PluginJson.Wire.PluginUpdateDto);
-        ClusterLevel.Require(manager, Formats.Plugins, "plugins");
+        ClusterFormat.Require(manager, Formats.Plugins, "plugins");
         var local = FindLocal(manager.State, name);
         var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
         var nodes = manager.State.Nodes.Values.Where(

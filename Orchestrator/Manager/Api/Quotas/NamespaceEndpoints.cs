@@ -124,7 +124,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         var quota = request.Quota;
         var queue = request.Queue is null ? row.Queue : QueueMapper.Apply(row.Queue, request.Queue);
         if (queue is not null)
-            ClusterLevel.Require(manager, Formats.Usage, "queues");
+            ClusterFormat.Require(manager, Formats.Usage, "queues");
         return row with
         {
             Meta = row.Meta.Touched(manager.Time.GetUtcNow()),

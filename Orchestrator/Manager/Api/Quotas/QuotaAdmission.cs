@@ -54,11 +54,11 @@ internal static class QuotaAdmission
         string ns, ServiceSpec spec, ServiceSpec? baseline, Func<ServiceSpec, long> limit, string resource,
         string flag, string key)
     {
-        foreach (var member in spec.Template.PodContainers())
-            if (limit(spec.ViewOf(member)) == 0 && (baseline is null
-                || baseline.Template.PodContainer(member.Name) is not { } before || limit(baseline.ViewOf(before)) > 0))
+        foreach (var container in spec.Template.PodContainers())
+            if (limit(spec.ViewOf(container)) == 0 && (baseline is null
+                || baseline.Template.PodContainer(container.Name) is not { } old || limit(baseline.ViewOf(old)) > 0))
                 throw ApiException.Forbidden(
-                    $"namespace {ns} has a {resource} quota, so container {member.Name} of service "
+                    $"namespace {ns} has a {resource} quota, so container {container.Name} of service "
                     + $"{spec.Name} needs a {resource} limit",
                     ErrorCodes.QuotaExceeded);
         if (limit(spec) == 0 && (baseline is null || limit(baseline) > 0))

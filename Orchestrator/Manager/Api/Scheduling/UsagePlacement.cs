@@ -26,11 +26,11 @@ internal static class UsagePlacement
             ? Error(LabelNames.UsageWeights, text, UsageOptions.ParseWeights(text).Expected)
             : null;
 
-    public static void RequireLevel(ManagerContext manager, ClusterSpec spec, ClusterSpec before)
+    public static void RequireFormat(ManagerContext manager, ClusterSpec spec, ClusterSpec before)
     {
         if (spec.Strategy == SchedulingStrategy.Usage
             || Changed(spec.Labels, before.Labels, LabelNames.UsageWeights) is not null)
-            ClusterLevel.Require(manager, Formats.Usage, "the usage strategy and its weights");
+            ClusterFormat.Require(manager, Formats.Usage, "the usage strategy and its weights");
     }
 
     public static void Check(ManagerContext manager, NodeSpec spec, NodeSpec before)
@@ -39,7 +39,7 @@ internal static class UsagePlacement
             return;
         if (Error(LabelNames.NodeWeight, text, UsageOptions.ParseNodeWeight(text).Expected) is { } error)
             throw ApiException.Bad(error);
-        ClusterLevel.Require(manager, Formats.Usage, "node weights");
+        ClusterFormat.Require(manager, Formats.Usage, "node weights");
     }
 
     /// <summary>A label that version 0.2 or earlier stored without validation must not block other changes.</summary>

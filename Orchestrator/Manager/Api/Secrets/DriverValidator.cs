@@ -18,7 +18,7 @@ internal static class DriverValidator
                 + "templated config or secret instead");
         TextChecks.Identifier("Driver.Name", driver.Name);
         TextChecks.Labels("Driver.Options", driver.Options);
-        ClusterLevel.Require(manager, Formats.Plugins, "secrets with a driver");
+        ClusterFormat.Require(manager, Formats.Plugins, "secrets with a driver");
         if (DriverSecrets.ProviderOf(manager.State, driver) is null)
             throw ApiException.Bad(
                 $"Driver: no secret provider plugin named '{driver.Name}' is enabled: see swarmnet plugin ls");

@@ -17,7 +17,7 @@ internal static class TaskFileWrites
     public static Task CreateAsync(ManagerContext manager, FileKind kind, TaskFile file, CancellationToken ct)
     {
         TaskFileValidator.Check(kind, file);
-        ClusterLevel.Require(manager, Formats.Secrets, $"{kind.Name}s");
+        ClusterFormat.Require(manager, Formats.Secrets, $"{kind.Name}s");
         RequireFields(manager, file);
         var created = file with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()), Namespace = manager.Namespace };
         return manager.CommitAsync(state => FileVersions.Of(state, created).Any()
@@ -47,7 +47,7 @@ internal static class TaskFileWrites
     {
         DriverValidator.Check(manager, file);
         if (TemplatedFiles.HasPodFields(file))
-            ClusterLevel.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
+            ClusterFormat.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
     }
 
     public static IEnumerable<Change> Relabelled(

@@ -48,7 +48,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, ServiceNameJson.Wire.ServiceNameSpecDto);
-        ClusterLevel.Require(manager, Formats.Pods, "service names");
+        ClusterFormat.Require(manager, Formats.Pods, "service names");
         var (id, meta) = (manager.Ids.Next(), ObjectMeta.New(manager.Time.GetUtcNow()));
         await manager.CommitAsync(state => ServiceNameWrites.Create(state, new ServiceNameRecord
         {

@@ -52,7 +52,7 @@ internal static class ServiceNameWrites
         var hasSlot = spec.Services.Any(SlotTargets.HasSlot);
         if (FindOlderNode(state, spec) is { } older)
             throw Unavailable($"node {older.Description.Hostname}");
-        if (hasSlot && state.Level < Formats.DataSafety)
+        if (hasSlot && state.Format < Formats.DataSafety)
             throw Unavailable("a manager");
 
         ApiException Unavailable(string cause) => ApiException.Unavailable(

@@ -13,10 +13,10 @@ internal static class PodDifferences
     {
         if (Order(before) != Order(after))
             yield return new SpecChangeDto { Field = Field, Before = Order(before), After = Order(after) };
-        foreach (var member in after.PodContainers())
+        foreach (var podContainer in after.PodContainers())
         {
-            var old = before.PodContainer(member.Name);
-            foreach (var change in SpecDifferences.Between(state, AsSpec(old), AsSpec(member)))
+            var old = before.PodContainer(podContainer.Name);
+            foreach (var change in SpecDifferences.Between(state, AsSpec(old), AsSpec(podContainer)))
             {
                 var field = change.Field.StartsWith("Labels.", StringComparison.Ordinal)
                     ? $"Options{change.Field["Labels".Length..]}"
@@ -26,21 +26,21 @@ internal static class PodDifferences
                     : field;
                 yield return change with
                 {
-                    Field = $"{Field}[{member.Name}].{field}",
-                    Subject = $"container {member.Name}: {change.Subject ?? setting}",
+                    Field = $"{Field}[{podContainer.Name}].{field}",
+                    Subject = $"container {podContainer.Name}: {change.Subject ?? setting}",
                 };
             }
         }
     }
 
     private static string? Order(TaskTemplate template) => template.Pod is null ? null : string.Join(
-        ", ", template.Pod.Containers.Select(member => $"{member.Name} ({PodMapper.KindName(member.Kind)})"));
+        ", ", template.Pod.Containers.Select(item => $"{item.Name} ({PodMapper.KindName(item.Kind)})"));
 
-    /// <param name="member">null for a container that is added, so that all its settings are listed</param>
-    private static ServiceSpec AsSpec(PodContainer? member) => new()
+    /// <param name="source">null for a container that is added, so that all its settings are listed</param>
+    private static ServiceSpec AsSpec(PodContainer? source) => new()
     {
         Name = "",
-        Labels = member?.Options ?? StringMap.Empty,
-        Template = new() { Container = member?.Container ?? new() { Image = "" }, Resources = member?.Resources },
+        Labels = source?.Options ?? StringMap.Empty,
+        Template = new() { Container = source?.Container ?? new() { Image = "" }, Resources = source?.Resources },
     };
 }

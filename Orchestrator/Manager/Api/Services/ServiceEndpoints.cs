@@ -66,7 +66,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
             manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         warnings = [.. warnings, .. references.Warnings];
         warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, id, previous: null)];
-        warnings = [.. warnings, .. UnboundPaths.AfterWrite(manager.State, id, http.Request.Headers.UserAgent)];
+        warnings = [.. warnings, .. UnpinnedPaths.AfterWrite(manager.State, id, http.Request.Headers.UserAgent)];
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
             new ServiceCreateResponseDto
             {
@@ -104,7 +104,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
             if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
                 warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
             warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
-            warnings.AddRange(UnboundPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
+            warnings.AddRange(UnpinnedPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
             response.Warnings = PluginReviews.Join(
                 SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
         }

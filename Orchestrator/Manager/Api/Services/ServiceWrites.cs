@@ -53,11 +53,11 @@ internal static class ServiceWrites
             spec = spec with { Name = GeneratedNames.Of(id.Value) };
         spec = spec with
         {
-            Namespace = manager.Namespace, HasAutomaticOrder = manager.State.Level >= Formats.DataSafety,
+            Namespace = manager.Namespace, HasAutomaticOrder = manager.State.Format >= Formats.DataSafety,
         };
         SpecValidator.Check(spec);
         spec = GeneratedTags.Pin(manager.State, JobSchedule.WithCronSemantics(spec, stored: null), stored: null);
-        RequireLevel(manager, spec);
+        RequireFormat(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
@@ -69,30 +69,30 @@ internal static class ServiceWrites
                 $"name conflicts with an existing object: service {given.Spec.Name} already exists");
         DependencyValidator.CheckCycles(given, state);
         return Revisions.First(state, Allocate(state, given, given.Meta.CreatedAt, out var more))
-            .AddRange(PathBinder.Inherit(state, given.Spec, given.Meta.CreatedAt)).AddRange(more);
+            .AddRange(HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt)).AddRange(more);
     }
 
     /// <summary>Rejects features that an older manager in the cluster does not support.</summary>
-    private static void RequireLevel(ManagerContext manager, ServiceSpec spec)
+    private static void RequireFormat(ManagerContext manager, ServiceSpec spec)
     {
         if (PodFeatures.FirstOf(spec.Template) is { } feature)
-            ClusterLevel.Require(manager, Formats.Pods, feature);
+            ClusterFormat.Require(manager, Formats.Pods, feature);
         if (spec.Mode.Kind != ModeKind.Replicated)
-            ClusterLevel.Require(manager, Formats.Lifecycle, "global services and jobs");
+            ClusterFormat.Require(manager, Formats.Lifecycle, "global services and jobs");
         OptionSupport.Require(manager, spec);
         if (WorkloadUpdates.IsOnDelete(spec))
-            ClusterLevel.Require(manager, Formats.DataSafety, "workloads with the update strategy OnDelete");
+            ClusterFormat.Require(manager, Formats.DataSafety, "workloads with the update strategy OnDelete");
         if (spec.MatchesEitherDay)
-            ClusterLevel.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
+            ClusterFormat.Require(manager, Formats.Volumes, "new schedules with both a day of month and a weekday");
         if (spec.Template.Container.NoNewPrivileges)
-            ClusterLevel.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
+            ClusterFormat.Require(manager, Formats.Volumes, "services with NoNewPrivileges");
         if (!spec.Template.Networks.IsEmpty)
-            ClusterLevel.Require(manager, Formats.Networks, "service networks");
+            ClusterFormat.Require(manager, Formats.Networks, "service networks");
         if (spec.Endpoint is { } endpoint && endpoint.Ports.Any(port => port.Mode == PublishMode.Ingress))
-            ClusterLevel.Require(manager, Formats.Networks, "ports published through the routing mesh (mode=ingress)",
+            ClusterFormat.Require(manager, Formats.Networks, "ports published through the routing mesh (mode=ingress)",
                 ErrorCodes.IngressUnavailable);
         if (spec.Template.Container.UsesFiles)
-            ClusterLevel.Require(manager, Formats.Secrets, "services with secrets or configs");
+            ClusterFormat.Require(manager, Formats.Secrets, "services with secrets or configs");
     }
 
     /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
@@ -135,7 +135,7 @@ internal static class ServiceWrites
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
-        RequireLevel(manager, JobSchedule.WithCronSemantics(spec, stored));
+        RequireFormat(manager, JobSchedule.WithCronSemantics(spec, stored));
         return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec, isDeployment) with
         {
             RegistryAuth = authOf(old),
@@ -174,7 +174,7 @@ internal static class ServiceWrites
         ManagerContext manager, Service old, ServiceSpec spec, bool isDeployment = false)
     {
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
-        RequireLevel(manager, JobSchedule.WithCronSemantics(spec, old.Spec));
+        RequireFormat(manager, JobSchedule.WithCronSemantics(spec, old.Spec));
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var state = manager.State;
         var changes = UpdateChanges(
@@ -213,7 +213,7 @@ internal static class ServiceWrites
         var warnings = await manager.CommitAsync(state =>
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
-            RequireLevel(manager, spec);
+            RequireFormat(manager, spec);
             hazards = [.. ExposureWarnings.Of(spec, state), .. TwoWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return Creation(

@@ -98,7 +98,7 @@ internal sealed class StackEndpoints(ApiContext context)
         };
         if (!request.OtherNamespaces.All(Namespaces.IsValid))
             throw ApiException.Bad($"others: a namespace's name has {Namespaces.Rule}");
-        if (begins && manager.State.Level >= Formats.Version05)
+        if (begins && manager.State.Format >= Formats.Version05)
             await manager.CommitAsync(
                 state => new StackRevisions(state, stack).Open is null
                     ? DeploymentLifecycle.SyncHistory(ContextOf(manager, state), stack)
@@ -157,7 +157,7 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var (manager, stack) = (context.RequireManager(http), http.RouteText("id"));
         manager.Audit?.Name = $"{stack} (stack)";
-        ClusterLevel.Require(manager, Formats.DataSafety, "stack history and rollback");
+        ClusterFormat.Require(manager, Formats.DataSafety, "stack history and rollback");
         return (manager, stack);
     }
 

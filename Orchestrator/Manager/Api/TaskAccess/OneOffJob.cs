@@ -28,7 +28,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         manager.Audit?.Name = source.Spec.Name;
         manager.Require(new Permission(Verb.Create, "service"), "the command runs in a temporary service");
         ServicePrivileges.RequireControl(manager, state, source);
-        ClusterLevel.Require(manager, Formats.Version05, "commands in new tasks");
+        ClusterFormat.Require(manager, Formats.Version05, "commands in new tasks");
         var suffix = $"-exec-{manager.Ids.Next()[..6]}";
         var name = source.Spec.Name[..Math.Min(source.Spec.Name.Length, Limits.NameLength - suffix.Length)] + suffix;
         try

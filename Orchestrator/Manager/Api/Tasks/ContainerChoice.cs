@@ -14,7 +14,7 @@ internal static class ContainerChoice
 
     /// <summary>Whether the name belongs to an init container or sidecar of the task.</summary>
     public static bool IsPodContainer(StateSnapshot state, ServiceTask task, string name) =>
-        state.SpecOf(task).Template.PodContainers().Any(member => member.Name == name);
+        state.SpecOf(task).Template.PodContainers().Any(container => container.Name == name);
 
     /// <param name="name">empty for the main container</param>
     public static bool Has(StateSnapshot state, ServiceTask task, string name) =>
@@ -41,5 +41,5 @@ internal static class ContainerChoice
     }
 
     private static IEnumerable<string> NamesOf(ServiceSpec spec, string main) =>
-        spec.Template.PodContainers().Select(member => member.Name).Prepend(main);
+        spec.Template.PodContainers().Select(container => container.Name).Prepend(main);
 }

@@ -52,8 +52,8 @@ internal static class UsageMapper
             Containers = spec.Template.Pod is null && main == PodNames.Main ? null :
             [
                 Container(main, spec.Template.Resources, ShareOf(reading, "")),
-                .. spec.Template.PodContainers().Where(member => member.Kind == PodContainerKind.Sidecar)
-                    .Select(member => Container(member.Name, member.Resources, ShareOf(reading, member.Name))),
+                .. spec.Template.PodContainers().Where(item => item.Kind == PodContainerKind.Sidecar)
+                    .Select(item => Container(item.Name, item.Resources, ShareOf(reading, item.Name))),
             ],
         };
     }

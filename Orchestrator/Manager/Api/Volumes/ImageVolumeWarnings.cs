@@ -36,7 +36,7 @@ internal static class ImageVolumeWarnings
     }
 
     private static IEnumerable<ContainerSpec> ContainersOf(ServiceSpec spec) => spec.Template.PodContainers()
-        .Where(member => member.Kind == PodContainerKind.Sidecar).Select(member => member.Container)
+        .Where(item => item.Kind == PodContainerKind.Sidecar).Select(item => item.Container)
         .Prepend(spec.Template.Container);
 
     private static IEnumerable<string> TargetsOf(ContainerSpec container) =>

@@ -19,7 +19,7 @@ internal static class VolumeDiagnosis
             yield return new(Severity.Warn, Check,
                 "volume failover is enabled, as in clusters created by earlier versions",
                 "when a node is down or drained, its tasks start on other nodes with empty or stale local volumes",
-                (state.Level < Formats.Volumes ? "upgrade all managers, then run " : "")
+                (state.Format < Formats.Volumes ? "upgrade all managers, then run " : "")
                 + "swarmnet update --volume-failover=false");
         var (view, users) = (new VolumeView(state), new VolumeUsers(state));
         foreach (var volume in state.Volumes.Values.Where(volume => users.UsersOf(volume).Any()))

@@ -139,7 +139,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         HttpContext http, int format = Formats.Volumes, string feature = "volume commands")
     {
         var manager = context.RequireManager(http);
-        ClusterLevel.Require(manager, format, feature);
+        ClusterFormat.Require(manager, format, feature);
         return manager;
     }
 

@@ -22,10 +22,10 @@ internal static class VolumeWarnings
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfScalingDown(state, old))
                 yield return warning;
-        if (PathHomes.Of(state, spec) is { IsConfirmed: true } home && state.Node(home.NodeId) is { } node
+        if (HostPathPins.Of(state, spec) is { IsConfirmed: true } pin && state.Node(pin.NodeId) is { } node
             && !PlacementFit.Allows(node, spec))
         {
-            var path = new PathLocation(state, spec, home);
+            var path = new PathLocation(state, spec, pin);
             yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
         }
         var isReplaced = old is null || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate

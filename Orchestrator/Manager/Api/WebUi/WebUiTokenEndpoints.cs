@@ -44,7 +44,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.PageTokenRequestDto);
-        ClusterLevel.Require(manager, Formats.Secrets, "web UI tokens");
+        ClusterFormat.Require(manager, Formats.Secrets, "web UI tokens");
         AccessRole[] roles = request.LooksOnly
             ? [AccessRole.WebUiViewer]
             : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];

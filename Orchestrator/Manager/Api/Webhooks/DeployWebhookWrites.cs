@@ -13,7 +13,7 @@ internal static class DeployWebhookWrites
     public static async Task<(ServiceHook Hook, string Secret)> CreateAsync(
         ManagerContext manager, string service, CancellationToken ct)
     {
-        ClusterLevel.Require(manager, Formats.Hooks, "deploy webhooks");
+        ClusterFormat.Require(manager, Formats.Hooks, "deploy webhooks");
         var token = AccessToken.Create(manager.Ids);
         var hook = new ServiceHook
         {

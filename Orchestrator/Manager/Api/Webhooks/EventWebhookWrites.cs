@@ -12,10 +12,10 @@ internal static class EventWebhookWrites
     {
         EventWebhookValidator.Check(hook);
         if (hook.Target != HookTarget.Http)
-            ClusterLevel.Require(manager, Formats.Plugins, "webhooks for NATS, Slack and plugins");
+            ClusterFormat.Require(manager, Formats.Plugins, "webhooks for NATS, Slack and plugins");
         if (hook.Heartbeat is not null
             || hook.Events.Any(pattern => pattern.StartsWith(ProblemEvents.Type, StringComparison.Ordinal)))
-            ClusterLevel.Require(manager, Formats.Version05, "heartbeats and events of problems");
+            ClusterFormat.Require(manager, Formats.Version05, "heartbeats and events of problems");
         if (hook.Target == HookTarget.Plugin
             && !manager.State.PluginsFor(ExtensionPoints.Events).Any(item => item.Name == hook.PluginName))
             throw ApiException.Bad($"Url: '{hook.PluginName}' is not an enabled plugin with the extension point "

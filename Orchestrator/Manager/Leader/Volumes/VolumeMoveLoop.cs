@@ -60,7 +60,7 @@ internal sealed class VolumeMoveLoop(
     }
 
     /// <summary>A drain's wait for a node can end without a state change, so it needs polling.</summary>
-    private static bool HasWaitingDrain(StateSnapshot state) => state.Level >= Formats.Pods
+    private static bool HasWaitingDrain(StateSnapshot state) => state.Format >= Formats.Pods
         && state.VolumesByNode.Keys.Any(
             id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
 
@@ -82,7 +82,7 @@ internal sealed class VolumeMoveLoop(
         var hasActed = false;
         foreach (var id in MoveRecords.AllIn(store.Current).Select(move => move.Id))
             hasActed |= await StepAsync(id, ct);
-        if (store.Current is { Level: >= Formats.Pods, Volumes.IsEmpty: false } state)
+        if (store.Current is { Format: >= Formats.Pods, Volumes.IsEmpty: false } state)
             foreach (var id in state.VolumesByNode.Keys)
             {
                 var current = store.Current;

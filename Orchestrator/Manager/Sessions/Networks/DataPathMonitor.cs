@@ -34,7 +34,7 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
     internal async Task CheckAsync(CancellationToken ct)
     {
         var state = context.Store.Current;
-        if (state.Level < Formats.Volumes)
+        if (state.Format < Formats.Volumes)
             return;
         var down = state.Nodes.Values.Where(node => IsProbed(state, node)).ToArray();
         if (down.Length == 0)

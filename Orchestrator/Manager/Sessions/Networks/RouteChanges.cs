@@ -120,7 +120,7 @@ internal sealed class RouteChanges
         && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
         && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
         && before.IsIsolated == after.IsIsolated
-        && before.Status.IsOnTrial == after.Status.IsOnTrial
+        && before.Status.AwaitsMinReady == after.Status.AwaitsMinReady
         && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
         && !Primaries.MayChange(before, after)
         && !PlannedOutages.Differ(before, after);

@@ -55,18 +55,18 @@ internal sealed record ServiceRoutes
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node)));
         if (sent is not null && service is not null && noneServes)
             sent = WithoutServingTask(state, service, sent);
-        // In an update, a new task is on trial (like minReadySeconds in Kubernetes): it gets requests only through the
-        // proxies, which can retry them on a standby, an old task that keeps running.
-        var standbys = stored is null ? [] : StandbyTrial.Standbys(state, stored);
-        var onTrial = stored is null ? [] : StandbyTrial.OnTrial(state, stored);
+        // In an update, a new task in its min-ready period (Kubernetes' minReadySeconds) gets requests only through the
+        // proxies, which can retry them on a fallback, an old task that keeps running.
+        var fallbacks = stored is null ? [] : FallbackTasks.Fallbacks(state, stored);
+        var awaitingMinReady = stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
             if (RowOf(state, task, service, noneServes) is not { } row)
                 continue;
-            if (standbys.Contains(task.Id))
-                row = row with { IsStandby = true };
-            else if (row.Serves && !noneServes && onTrial.Contains(task.Id))
-                row = row with { Serves = false, IsOnTrial = true };
+            if (fallbacks.Contains(task.Id))
+                row = row with { IsFallback = true };
+            else if (row.Serves && !noneServes && awaitingMinReady.Contains(task.Id))
+                row = row with { Serves = false, AwaitsMinReady = true };
             tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
             isClusterWide |= NeedsAllNodes(state.SpecOf(task), isRemoved: service is null);
@@ -154,7 +154,7 @@ internal sealed record ServiceRoutes
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
         return PlannedOutages.HoldsConnections(state, service)
-            && (starting is null || MemberServices.OthersOf(state, service).IsEmpty)
+            && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty)
                 ? row with { HoldsConnections = true }
                 : row with { Starting = starting };
     }
@@ -329,8 +329,8 @@ internal sealed record ServiceRoutes
 
     private static bool AreEqual(RoutedTask left, RoutedTask right) =>
         left.Serves == right.Serves && left.Node == right.Node && left.Name == right.Name
-        && left.IsTakingOver == right.IsTakingOver && left.IsStandby == right.IsStandby
-        && left.IsOnTrial == right.IsOnTrial
+        && left.IsTakingOver == right.IsTakingOver && left.IsFallback == right.IsFallback
+        && left.AwaitsMinReady == right.AwaitsMinReady
         && left.HttpPort == right.HttpPort && left.Revision == right.Revision && left.IsSuspended == right.IsSuspended
         && left.IsDesired == right.IsDesired && left.Aliases.AsSpan().SequenceEqual(right.Aliases.AsSpan())
         && left.Addresses.AsSpan().SequenceEqual(right.Addresses.AsSpan())

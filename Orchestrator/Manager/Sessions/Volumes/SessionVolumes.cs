@@ -9,16 +9,16 @@ internal sealed class SessionVolumes(NodeId node)
     private VolumeRemovalSet _sent = new();
     private object? _rows;
     private NodeDescription? _description;
-    private int _level;
+    private int _format;
 
     /// <returns>null if nothing has changed</returns>
     public VolumeRemovalSet? Next(StateSnapshot state, NodeDescription description)
     {
         var rows = state.VolumesByNode.GetValueOrDefault(node.Value);
         if (!description.Abilities.HasFlag(AgentAbilities.Volumes)
-            || (ReferenceEquals(rows, _rows) && ReferenceEquals(description, _description) && state.Level == _level))
+            || (ReferenceEquals(rows, _rows) && ReferenceEquals(description, _description) && state.Format == _format))
             return null;
-        (_rows, _description, _level) = (rows, description, state.Level);
+        (_rows, _description, _format) = (rows, description, state.Format);
         var set = new VolumeRemovalSet
         {
             Removals = AssignedVolumes.RemovalsOn(state, node),

@@ -19,7 +19,7 @@ internal static class VolumeIdentities
     public static ImmutableArray<VolumeIdentityUpdate> UpdatesFor(
         StateSnapshot state, NodeId node, NodeDescription reported)
     {
-        if (state.Level < Formats.DataSafety || !reported.Abilities.HasFlag(AgentAbilities.DataSafety))
+        if (state.Format < Formats.DataSafety || !reported.Abilities.HasFlag(AgentAbilities.DataSafety))
             return [];
         var stored = (reported.Volumes?.Volumes ?? []).ToLookup(found => found.Name, found => found.Identity);
         return
@@ -46,14 +46,14 @@ internal static class VolumeIdentities
         return reported with
         {
             Volumes = [.. reported.Volumes.Select(found => found with { Identity = IdentityToStore(found) })],
-            FormerNodeIds = state.Level < Formats.DataSafety ? [] : reported.FormerNodeIds,
+            FormerNodeIds = state.Format < Formats.DataSafety ? [] : reported.FormerNodeIds,
         };
 
         VolumeIdentity? IdentityToStore(EngineVolume found)
         {
-            if (found.Identity is not { } identity || state.Level < Formats.DataSafety)
+            if (found.Identity is not { } identity || state.Format < Formats.DataSafety)
                 return null;
-            if (identity.Fork is not null && state.Level < Formats.Version05)
+            if (identity.Fork is not null && state.Format < Formats.Version05)
                 return null;
             var successor = UnknownSuccessorOf(state, identity);
             var row = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{found.Name}");
@@ -64,7 +64,7 @@ internal static class VolumeIdentities
 
     private static VolumeSuccessor? SuccessorOf(StateSnapshot state, Volume copy)
     {
-        if (state.Level < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
+        if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
         var successor = CopiesOf(state, copy.Name)
             .Where(row => row is { IsActive: true, Hold: not { IsLoading: true } } && row.Generation > copy.Generation)
@@ -74,7 +74,7 @@ internal static class VolumeIdentities
 
     private static VolumeSuccessor? UnknownSuccessorOf(StateSnapshot state, VolumeIdentity identity)
     {
-        if (state.Level < Formats.Version05 || identity.Successor is not { } successor)
+        if (state.Format < Formats.Version05 || identity.Successor is not { } successor)
             return null;
         var isKnown = CopiesOf(state, identity.Name).Any(row => row.Generation >= successor.Generation);
         return !isKnown && IsAuthentic(state, successor.ToIdentity(identity.Name)) ? successor : null;

@@ -9,7 +9,7 @@ internal sealed class ContainerResolvers(
     NetworkPrograms programs, ClientNamespaces namespaces, HelperWork work, TimeProvider time)
 {
     /// <summary>For standalone containers. Well below the time that an engine takes to start their process.</summary>
-    private static readonly TimeSpan GuestPoll = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan StandalonePoll = TimeSpan.FromMilliseconds(2);
 
     /// <summary>Until the rules are in place, the engine forwards a task's queries to its gateway.</summary>
     private static readonly TimeSpan TaskPoll = TimeSpan.FromMilliseconds(50);
@@ -34,7 +34,8 @@ internal sealed class ContainerResolvers(
         if (Exists(sandbox))
             await programs.RunAsync(sandbox, ResolverRedirect.Command, rules, ct);
         else
-            work.Track(InstallLaterAsync(endpoint, sandbox, rules, client is { IsGuest: true } ? GuestPoll : TaskPoll));
+            work.Track(InstallLaterAsync(
+                endpoint, sandbox, rules, client is { IsGuest: true } ? StandalonePoll : TaskPoll));
     }
 
     internal async Task LeaveAsync(string endpoint, CancellationToken ct)

@@ -17,7 +17,7 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
         var client = table.Clients.GetValueOrDefault(sender.ToString());
         var netns = client is null ? null : namespaceOf(sender);
 
-        // A standalone container (guest) joins each network separately: only its namespace links its addresses.
+        // A standalone container joins each network separately: only its namespace links its addresses.
         var networks = client is { IsGuest: true } && netns is not null
             ? netns.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
             : NetworksOf(sender);

@@ -38,7 +38,7 @@ public sealed record DnsTable
 /// <summary>Where a client's queries for names outside the cluster are sent.</summary>
 /// <param name="Servers">the service's <c>--dns</c> addresses</param>
 /// <param name="AsksEngine">query the engine's resolver first: it has the names on the engine's own networks</param>
-/// <param name="IsGuest">the client is a standalone container, not a task</param>
+/// <param name="IsGuest">the client is a standalone container, not a task; the JSON file keeps this name</param>
 public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
 
 /// <summary>The names of one network.</summary>

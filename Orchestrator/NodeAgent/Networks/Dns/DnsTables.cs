@@ -1,9 +1,6 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// Builds a node's DNS table: the names on each network, and each local client's networks and settings. A guest is a
-/// standalone container. Pure.
-/// </summary>
+/// <summary>Builds a node's DNS table: each network's names, and each client's networks and settings. Pure.</summary>
 internal static class DnsTables
 {
     /// <param name="networks">the networks of this node's tasks</param>
@@ -30,12 +27,12 @@ internal static class DnsTables
         // Version 0.2 managers do not send these settings.
         var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
-            task.IsGuest));
+            task.IsStandalone));
         var ownServices = new OwnServices(view, local);
         foreach (var task in joining)
         {
             var addresses = task.Addresses.ToArray();
-            AddClient(addresses, stack: "", ns: null, task.IsGuest, prepared[task.Task]);
+            AddClient(addresses, stack: "", ns: null, task.IsStandalone, prepared[task.Task]);
             SetCaller(table, addresses, new("", null, ownServices.Of(task.Service, addresses)));
         }
 
@@ -52,12 +49,13 @@ internal static class DnsTables
         }
         return table;
 
-        void AddClient(IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isGuest, DnsClient? client)
+        void AddClient(
+            IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isStandalone, DnsClient? client)
         {
             var on = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
             var numbers = on.Select(address => local[address.Network])
                 .OrderByDescending(network => stack.Length > 0 && network.Stack == stack)
-                .Select(network => shared.NumberOf(network, isGuest ? network.Namespace : ns)).ToArray();
+                .Select(network => shared.NumberOf(network, isStandalone ? network.Namespace : ns)).ToArray();
             foreach (var text in on.SelectMany(at => new[] { at.Address, at.Address6 }).Where(text => text.Length > 0))
             {
                 table.Askers[text] = numbers;
@@ -89,10 +87,10 @@ internal static class DnsTables
             : null;
 
     /// <summary>Compose files often list 127.0.0.11 among their servers, which is this server itself.</summary>
-    private static DnsClient? ClientOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isGuest) =>
-        servers.IsEmpty && !hasEngineNetwork && !isGuest
+    private static DnsClient? ClientOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isStandalone) =>
+        servers.IsEmpty && !hasEngineNetwork && !isStandalone
             ? null
-            : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isGuest, isGuest);
+            : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isStandalone, isStandalone);
 
     internal static Dictionary<string, NamedAddresses> NamesOn(
         RoutedNetwork network, IEnumerable<RoutedService> services, IEnumerable<RoutedTask> candidates)
@@ -111,7 +109,7 @@ internal static class DnsTables
         var idle = AddServiceNames(names, network, services, tasks);
         // After the services: a host name must not hide a service's name, which would bypass its load balancer.
         AddHostNames(names, network, tasks);
-        AddGuestNames(names, network, tasks);
+        AddStandaloneNames(names, network, tasks);
 
         // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
         foreach (var unserved in idle)
@@ -186,18 +184,18 @@ internal static class DnsTables
         }
     }
 
-    private static void AddGuestNames(
+    private static void AddStandaloneNames(
         Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
     {
-        foreach (var (guest, address) in tasks.Where(pair => pair.Task is { IsStandalone: true, Name.Length: > 0 }))
+        foreach (var (container, address) in tasks.Where(pair => pair.Task is { IsStandalone: true, Name.Length: > 0 }))
         {
-            Merge(names, guest.Name.ToLowerInvariant(), Named([address], network, isTask: true));
-            foreach (var alias in guest.Aliases)
+            Merge(names, container.Name.ToLowerInvariant(), Named([address], network, isTask: true));
+            foreach (var alias in container.Aliases)
                 Merge(names, alias.ToLowerInvariant(), Named([address], network));
         }
     }
 
-    /// <summary>Services and guests may share an alias. Its addresses then change with their tasks.</summary>
+    /// <summary>Services and standalone containers may share an alias, whose addresses then vary with tasks.</summary>
     private static void Merge(Dictionary<string, NamedAddresses> names, string name, NamedAddresses addresses) =>
         names[name] = names.TryGetValue(name, out var others)
             ? new NamedAddresses(

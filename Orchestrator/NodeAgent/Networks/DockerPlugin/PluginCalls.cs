@@ -10,10 +10,11 @@ namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
 /// Implements Docker's remote network driver API. Stateless: a container's attachment is stored in the options that
-/// the daemon gave it, and then in its interface's alias. A guest is a standalone container, not a task.
+/// the daemon gave it, and then in its interface's alias.
 /// </summary>
 internal sealed class PluginCalls(
-    Connector connector, HelperFile<DnsTable> names, PluginGuests guests, ContainerResolvers resolvers, HelperLog log)
+    Connector connector, HelperFile<DnsTable> names, AttachSocketClient daemon, ContainerResolvers resolvers,
+    HelperLog log)
 {
     /// <summary>The daemon retries a container start when the engine's error contains this prefix.</summary>
     private const string RetryPrefix = "swarmnet: try again: ";
@@ -68,7 +69,7 @@ internal sealed class PluginCalls(
                 var endpoint = Endpoint(Body(request));
                 await resolvers.LeaveAsync(endpoint, ct);
                 await connector.LeaveAsync(endpoint, ct);
-                guests.Leave(endpoint);
+                daemon.Leave(endpoint);
                 return [];
             case "/NetworkDriver.EndpointOperInfo":
                 return new JsonObject { ["Value"] = new JsonObject() };
@@ -91,7 +92,7 @@ internal sealed class PluginCalls(
             && Text(options, LabelNames.AttachOption).Length > 0;
         var attachment = isTask
             ? ParseTaskAttachment(Text(options, LabelNames.AttachOption))
-            : await guests.JoinAsync(endpoint, Text(call, "NetworkID"), ct);
+            : await daemon.JoinAsync(endpoint, Text(call, "NetworkID"), ct);
         string mac;
         try
         {
@@ -99,7 +100,7 @@ internal sealed class PluginCalls(
         }
         catch (NetworkException) when (!isTask)
         {
-            guests.Leave(endpoint);
+            daemon.Leave(endpoint);
             throw;
         }
 

@@ -124,7 +124,7 @@ public sealed class Helper
     }
 
     private PluginCalls Calls(Connector connector, HelperFile<DnsTable> names) => new(
-        connector, names, new PluginGuests(_options.GuestSocket, _work, _time),
+        connector, names, new AttachSocketClient(_options.AttachSocket, _work, _time),
         new ContainerResolvers(new NetworkPrograms(_time), new ClientNamespaces(_options.NamesFile), _work, _time),
         _log);
 }

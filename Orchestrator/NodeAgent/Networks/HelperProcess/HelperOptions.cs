@@ -12,13 +12,13 @@ public sealed record HelperOptions(
     string Directory, string NamesFile, string Router, string Plugin, string Resolvers)
 {
     public const string Command = "network-helper";
-    public const string GuestFile = "attach.sock";
+    public const string AttachSocketFile = "attach.sock";
 
     /// <summary>The runtime directory of the proxy that the helper restarts; empty for none.</summary>
     public string ProxyDirectory { get; init; } = "";
 
     /// <summary>The socket on which the daemon serves standalone containers' join and leave requests.</summary>
-    public string GuestSocket => Path.Combine(Directory, GuestFile);
+    public string AttachSocket => Path.Combine(Directory, AttachSocketFile);
 
     internal string RecordFile => Path.Combine(Directory, "helper");
 

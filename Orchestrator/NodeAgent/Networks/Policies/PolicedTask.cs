@@ -28,7 +28,8 @@ internal sealed record PolicedTask(
                 : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)
                 tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
 
-        var unlisted = desired.Joining.Values.Where(task => !task.IsGuest && !view.Tasks.ContainsKey(task.Task.Value))
+        var unlisted = desired.Joining.Values
+            .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))
             .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))
             .OfType<PolicedTask>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();
         if (unlisted.Length == 0)

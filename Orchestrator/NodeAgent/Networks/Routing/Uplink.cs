@@ -35,7 +35,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     /// Whether <see cref="ApplyAsync"/> has nothing to do unless routes change. Neither the end of a connection nor a
     /// rule of iptables-legacy causes a notification.
     /// </summary>
-    internal bool IsSettled() => !_hasFormerRange && !IsBlocked(Range4);
+    internal bool IsConverged() => !_hasFormerRange && !IsBlocked(Range4);
 
     /// <summary>Chooses and configures the ranges. Idempotent.</summary>
     /// <param name="assigned">the addresses that <c>sn0</c> has</param>

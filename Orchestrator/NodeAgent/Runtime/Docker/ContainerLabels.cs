@@ -10,11 +10,11 @@ internal static class ContainerLabels
     public static ImmutableSortedDictionary<string, string> For(RuntimeTask task)
     {
         var labels = task.Container.Labels.ToBuilder();
-        // Docker's tools expect one container for each task, so a pod's other containers (members) lack its labels.
-        if (task.Pod is { Member.Length: > 0 } role)
+        // Docker's tools expect one container for each task, so a pod's other containers lack its labels.
+        if (task.Pod is { NameInPod.Length: > 0 } role)
         {
             labels.RemoveRange([.. labels.Keys.Where(key => key.StartsWith(Docker, StringComparison.Ordinal))]);
-            labels[LabelNames.Member] = $"{task.TaskId}/{role.Member}";
+            labels[LabelNames.PodContainer] = $"{task.TaskId}/{role.NameInPod}";
         }
         else
         {
@@ -24,7 +24,7 @@ internal static class ContainerLabels
             labels[Docker + "node.id"] = task.NodeId.Value;
             labels[Docker + "service.id"] = task.ServiceId.Value;
             labels[Docker + "service.name"] = task.ServiceName;
-            labels.Remove(LabelNames.Member);
+            labels.Remove(LabelNames.PodContainer);
         }
         labels[LabelNames.ClusterId] = task.ClusterId.Value;
         labels[LabelNames.TaskId] = task.TaskId.Value;
@@ -42,9 +42,9 @@ internal static class ContainerLabels
             ? new TaskId(task)
             : null;
 
-    /// <inheritdoc cref="ContainerObservation.Member"/>
-    public static string MemberOf(IDictionary<string, string>? labels, TaskId task) =>
-        Find(labels, LabelNames.Member)?.Split('/') is [var owner, var name] && owner == task.Value ? name : "";
+    /// <inheritdoc cref="ContainerObservation.NameInPod"/>
+    public static string NameInPodOf(IDictionary<string, string>? labels, TaskId task) =>
+        Find(labels, LabelNames.PodContainer)?.Split('/') is [var owner, var name] && owner == task.Value ? name : "";
 
     /// <summary>Containers of version 0.2 and standalone containers belong to the default namespace.</summary>
     public static string NamespaceOf(IDictionary<string, string>? labels) =>

@@ -20,7 +20,7 @@ internal static class ObservationReader
         var phase = Phase(state.Status, startedAt is not null);
         return new ContainerObservation(id, task, phase)
         {
-            Member = ContainerLabels.MemberOf(details.Config?.Labels, task),
+            NameInPod = ContainerLabels.NameInPodOf(details.Config?.Labels, task),
             Pid = phase == ContainerState.Running ? (int)state.Pid : 0,
             ExitCode = phase == ContainerState.Exited ? (int)state.ExitCode : null,
             OutOfMemory = state.OOMKilled,
@@ -48,7 +48,7 @@ internal static class ObservationReader
             return null;
         return new ContainerObservation(id, task, Phase(summary.State, wasStarted: true))
         {
-            Member = ContainerLabels.MemberOf(summary.Labels, task),
+            NameInPod = ContainerLabels.NameInPodOf(summary.Labels, task),
             Health = HealthOfStatus(summary.Status ?? ""),
             Ports = Ports(summary.Ports ?? []),
             AnonymousVolumes = AnonymousVolumes(summary.Mounts),

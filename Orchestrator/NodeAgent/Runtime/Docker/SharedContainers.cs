@@ -25,7 +25,7 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
             ("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task.Value}"]), ("status", ["running"]));
         var running = await client.QueryContainersAsync(new() { Filters = filters }, ct);
         return running.FirstOrDefault(
-            summary => ObservationReader.Read(summary, cluster) is { Member: "" } main && main.TaskId == task);
+            summary => ObservationReader.Read(summary, cluster) is { NameInPod: "" } main && main.TaskId == task);
     }
 }
 

@@ -12,10 +12,10 @@ internal sealed class PodProcesses(ProcessObserver states)
     private const int HashBytes = 8;
 
     /// <summary>Names the directory and the cgroup. The main container keeps the task's id.</summary>
-    internal static string IdOf(RuntimeTask task) => task.Pod is not { Member.Length: > 0 } role
+    internal static string IdOf(RuntimeTask task) => task.Pod is not { NameInPod.Length: > 0 } role
         ? task.TaskId.Value
         : $"{task.TaskId}M"
-            + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(role.Member)), 0, HashBytes);
+            + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(role.NameInPod)), 0, HashBytes);
 
     /// <summary>The container as a task on its own, with bind mounts for its scratch volumes.</summary>
     internal static RuntimeTask AsTask(RuntimeTask task)
@@ -30,14 +30,15 @@ internal sealed class PodProcesses(ProcessObserver states)
         task = task with { TaskId = new TaskId(IdOf(task)) };
         if (role.IsPause)
             return task with { Container = task.Container with { Image = "sleep", Args = [$"{int.MaxValue}"] } };
-        var member = PodRole.WithoutNetwork(task);
+        var isolated = PodRole.WithoutNetwork(task);
         var pause = new SharedSource(new TaskId(role.PauseId), new Dependency("its pause process") { Network = true });
-        return member with { Shared = member.Shared.Add(pause) };
+        return isolated with { Shared = isolated.Shared.Add(pause) };
     }
 
     /// <param name="task">as given to <see cref="AsTask"/></param>
     internal static ProcessPlan WithOwner(ProcessPlan plan, RuntimeTask task) =>
-        task.Pod is { Member.Length: > 0 } role ? plan with { Pod = task.TaskId.Value, Member = role.Member } : plan;
+        task.Pod is { NameInPod.Length: > 0 } role
+            ? plan with { Pod = task.TaskId.Value, NameInPod = role.NameInPod } : plan;
 
     /// <returns>the host ports of the pause process, which the others listen on; null for any other task</returns>
     internal ImmutableArray<PortConfig>? PortsOf(RuntimeTask task) =>

@@ -38,7 +38,7 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         var directory = At(plan.TaskId.Value);
         var seen = new ContainerObservation(plan.TaskId.Value, plan.Owner, ContainerState.Created)
         {
-            Member = plan.Member, Ports = plan.Ports,
+            NameInPod = plan.NameInPod, Ports = plan.Ports,
         };
         var run = RunRecord.Load(directory.RunFile);
         if (ExitRecord.Load(directory.ExitFile) is { } exit)

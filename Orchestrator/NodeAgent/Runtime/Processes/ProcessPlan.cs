@@ -9,8 +9,8 @@ internal sealed record ProcessPlan
     /// <summary>The id of the pod's task, for a pause process, init container or sidecar; otherwise empty.</summary>
     internal string Pod { get; init; } = "";
 
-    /// <inheritdoc cref="ContainerObservation.Member"/>
-    internal string Member { get; init; } = "";
+    /// <inheritdoc cref="ContainerObservation.NameInPod"/>
+    internal string NameInPod { get; init; } = "";
 
     /// <summary>The cluster-level task ID.</summary>
     internal TaskId Owner => Pod.Length > 0 ? new TaskId(Pod) : TaskId;
@@ -54,7 +54,7 @@ internal sealed record ProcessPlan
         var file = new FieldFile();
         file.Add("task", TaskId.Value);
         file.Add("pod", Pod);
-        file.Add("member", Member);
+        file.Add("member", NameInPod);
         file.Add("cluster", ClusterId.Value);
         file.AddAll("arg", Argv);
         file.Add("prefix", PrefixLength);
@@ -90,7 +90,7 @@ internal sealed record ProcessPlan
         {
             TaskId = new TaskId(file.Text("task")),
             Pod = file.Text("pod"),
-            Member = file.Text("member"),
+            NameInPod = file.Text("member"),
             ClusterId = new ClusterId(file.Text("cluster")),
             Argv = argv,
             PrefixLength = (int)file.Number("prefix"),

@@ -166,7 +166,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct) =>
         Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _states.All().Select(Observe)]);
 
-    /// <remarks>The ids of a pod's members begin with the task's.</remarks>
+    /// <remarks>The ids of a pod's other containers begin with the task's.</remarks>
     public Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct) =>
         Task.FromResult<IReadOnlyList<ContainerObservation>>(
             [.. _states.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);

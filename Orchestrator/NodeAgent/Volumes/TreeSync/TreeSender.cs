@@ -88,7 +88,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
 
     private void Visit(SafeFileHandle file, string name, int depth)
     {
-        var settled = pass.Clock.GetUtcNow() - pass.MinStampAge;
+        var cutoff = pass.Clock.GetUtcNow() - pass.MinStampAge;
         var status = TreeCalls.StatusOf(file);
         _summary.Add(depth, name, status);
         var original = status.Type == TreeStatus.Directory ? null : EarlierNameOf(status);
@@ -102,7 +102,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             old.CopyEntry(index);
             return;
         }
-        var isReliable = IsStampReliable(status, kind, settled);
+        var isReliable = IsStampReliable(status, kind, cutoff);
         TreeIndex.Write(index, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
         if (kind == TreeEntryKind.File)
             SendFile(file, status, isKnown, isReliable);
@@ -125,12 +125,12 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     };
 
     /// <summary>Whether any later change of the file would change its stamp, which the next pass relies on.</summary>
-    private bool IsStampReliable(TreeStatus status, TreeEntryKind kind, DateTimeOffset settled)
+    private bool IsStampReliable(TreeStatus status, TreeEntryKind kind, DateTimeOffset cutoff)
     {
         if (pass.IsFinal || (!_tracksMappedWrites && kind == TreeEntryKind.File))
             return false;
         var changedAt = status.Stamp.Changed.Seconds + (status.Stamp.Changed.Nanos / 1e9);
-        return changedAt < (settled - DateTimeOffset.UnixEpoch).TotalSeconds;
+        return changedAt < (cutoff - DateTimeOffset.UnixEpoch).TotalSeconds;
     }
 
     /// <returns>the path under which a hard-linked file was first seen; null for its first name</returns>

@@ -173,7 +173,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 
     /// <summary>The first host has it, unless a path that was not bound in time follows its service's first task.</summary>
     private bool HasProjectFolder(Host host) => host == Cluster.Hosts[0]
-        || State.Services.Values.Any(service => PathHomes.Of(State, service.Spec)?.NodeId == host.Id);
+        || State.Services.Values.Any(service => HostPathPins.Of(State, service.Spec)?.NodeId == host.Id);
 
     private void Continue() => scenario.Later(0, _longestPause, () =>
     {

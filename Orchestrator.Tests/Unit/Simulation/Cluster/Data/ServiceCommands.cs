@@ -100,8 +100,8 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
     private Task<IReadOnlyList<string>> BindProjectFileAsync(ManagerContext manager, ServiceSpec spec) =>
         manager.CommitAsync(state =>
         {
-            var binder = new PathBinder(state, state.Node(scenario.Cluster.Hosts[0].Id)!, isLocal: true, scenario.Now);
-            return binder.Bind([new ServicePaths(spec, [new ProjectPath { Source = Specs.ProjectFile }])]);
+            var pinner = new HostPathPinner(state, state.Node(scenario.Cluster.Hosts[0].Id)!, isLocal: true, scenario.Now);
+            return pinner.PinPaths([new ServicePaths(spec, [new ProjectPath { Source = Specs.ProjectFile }])]);
         }, None);
 
     private static async Task<FileReference> CreateFileAsync(ManagerContext manager, FileKind kind, string name)

@@ -5,14 +5,14 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
 /// Replaces bind mounts of project paths (relative to the Compose file, such as <c>./data</c>). A path that tasks write
-/// to becomes a volume, seeded (first filled) with the local files. Other paths become uploads: secrets that contain
+/// to becomes a volume, populated with the local files. Other paths become uploads: secrets that contain
 /// the local files. A root is one such volume or upload, and a name is the relative form of a path.
 /// </summary>
 /// <param name="uses">the result of <see cref="PathSelection"/></param>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
     /// <summary>The advice for a volume that cannot be filled with the local files.</summary>
-    public const string SeedingHint =
+    public const string PopulateHint =
         "If the image has these files, remove the mount. If tasks only read them, add :ro. "
         + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
         + "To start again with the local files, remove the service and the volume.";
@@ -20,7 +20,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private const string KnownPaths = "Project paths:";
     private const string EmptyVolumes = "These paths become volumes:";
 
-    private const string SeededVolumes = "These paths become volumes, which get the local files until a task writes "
+    private const string PopulatedVolumes = "These paths become volumes, which get the local files until a task writes "
         + "to them. If tasks only read a path, add :ro.";
 
     private const string ReadOnlyUploads =
@@ -78,7 +78,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return plan with
         {
             Secrets = plan.Secrets.AddRange(_secrets.Values),
-            SeededVolumes = [.. _roots.Where(root => root.Tree.HasFiles).Select(root => root.Volume).OfType<string>()],
+            PopulatedVolumes = [.. _roots.Where(one => one.Tree.HasFiles).Select(one => one.Volume).OfType<string>()],
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
@@ -197,7 +197,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             return earlier;
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
         {
-            ReportUnseededVolume(root, location);
+            ReportUnpopulatedVolume(root, location);
             return null;
         }
         mounts.ForEach(mount => mount.AddMountPoints(_mounts));
@@ -211,21 +211,21 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return earlier;
     }
 
-    private void ReportUnseededVolume(PathRoot root, SourceLocation location)
+    private void ReportUnpopulatedVolume(PathRoot root, SourceLocation location)
     {
         var problem = $"the local files in {root.Name} cannot be uploaded: volume {root.Volume} started without files";
         // A folder that is too large or unreadable is usually a developer's own database.
         if (root.Tree.Pack() is null)
             _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
         else if (root.Tree.HasFiles)
-            _errors.Add(new ComposeProblem(location, $"{problem}, and may have data. {SeedingHint}", IsError: true));
+            _errors.Add(new ComposeProblem(location, $"{problem}, and may have data. {PopulateHint}", IsError: true));
     }
 
     private void ReportUploadFailure(PathRoot root, SourceLocation location, bool mayHaveData, bool isUploaded)
     {
         var (name, tree) = (root.Name, root.Tree);
         if (mayHaveData && isUploaded)
-            _errors.Add(new ComposeProblem(location, $"{name} cannot be uploaded: {tree.Problem}. {SeedingHint}",
+            _errors.Add(new ComposeProblem(location, $"{name} cannot be uploaded: {tree.Problem}. {PopulateHint}",
                 IsError: true));
         else if (mayHaveData)
             _warnings.Add($"volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
@@ -241,7 +241,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         if (mayHaveData)
             _notes.Add((KnownPaths, $"{name} -> volume {root.Volume}"));
         else if (root.Volume is not null)
-            _notes.Add((tree.HasFiles ? SeededVolumes : EmptyVolumes, $"{name} -> {root.Volume}"));
+            _notes.Add((tree.HasFiles ? PopulatedVolumes : EmptyVolumes, $"{name} -> {root.Volume}"));
         else if (!tree.HasFiles && isUploaded && tree.Root is null)
             _warnings.Add($"{name} is missing here, so tasks keep the files that were uploaded before");
         else if (!tree.HasFiles && (isUploaded || !VolumesInside(name).Any()))

@@ -25,11 +25,11 @@ internal static class OmittedFields
     {
         if (sent is null)
             return;
-        foreach (var member in (sent.Pod?.Containers ?? []).OfType<PodContainerDto>())
-            if (stored.PodContainer(member.Name)?.Container is { } known)
+        foreach (var container in (sent.Pod?.Containers ?? []).OfType<PodContainerDto>())
+            if (stored.PodContainer(container.Name)?.Container is { } known)
             {
-                RestorePins(member.ContainerSpec?.Secrets, known.Secrets);
-                RestorePins(member.ContainerSpec?.Configs, known.Configs);
+                RestorePins(container.ContainerSpec?.Secrets, known.Secrets);
+                RestorePins(container.ContainerSpec?.Configs, known.Configs);
             }
 
         sent.Pod ??= PodMapper.Write(stored.Pod);

@@ -15,9 +15,9 @@ internal static class OptionSupport
     {
         var state = manager.State;
         if (spec.Template.Container.Profiles is not null)
-            ClusterLevel.Require(manager, Formats.Teams, "seccomp, AppArmor and SELinux settings");
+            ClusterFormat.Require(manager, Formats.Teams, "seccomp, AppArmor and SELinux settings");
         if (ServiceOptions.Strategy.Of(spec) == SchedulingStrategy.Usage)
-            ClusterLevel.Require(manager, Formats.Usage, "services with the usage strategy");
+            ClusterFormat.Require(manager, Formats.Usage, "services with the usage strategy");
         var stored = state.ServiceNamed(spec.Name)?.Spec;
         foreach (var option in OptionRules.Active(spec))
         {
@@ -28,7 +28,7 @@ internal static class OptionSupport
                 && option.TextIn(stored!) == option.TextIn(spec))
                 continue;
             var subject = $"services with label {option.Label}";
-            ClusterLevel.Require(manager, Math.Max(isHttp ? Formats.Gateway : 0, option.RequiredFormat), subject);
+            ClusterFormat.Require(manager, Math.Max(isHttp ? Formats.Gateway : 0, option.RequiredFormat), subject);
             var nodes = RouteOptions.All.Contains(option)
                 ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
                 : state.Nodes.Values;

@@ -15,8 +15,8 @@ internal static class PodMapper
     /// <summary>One entry for each container of the pod; a container without a report is waiting.</summary>
     public static IReadOnlyList<PodContainerStatusDto>? Statuses(
         PodSpec? pod, ImmutableArray<PodContainerStatus> reported) =>
-        pod is null ? null : Wire.ListOrNull(pod.Containers, member => Status(
-            member, reported.FirstOrDefault(status => status.Name == member.Name) ?? new() { Name = member.Name }));
+        pod is null ? null : Wire.ListOrNull(pod.Containers, spec => Status(
+            spec, reported.FirstOrDefault(status => status.Name == spec.Name) ?? new() { Name = spec.Name }));
 
     public static ApiException ForContainer(string container, ApiException error) =>
         new(error.Status, $"container {container}: {error.Message}", error.Code);
@@ -48,19 +48,19 @@ internal static class PodMapper
         }
     }
 
-    private static PodContainerDto Write(PodContainer member) => new()
+    private static PodContainerDto Write(PodContainer container) => new()
     {
-        Name = member.Name,
-        Kind = KindName(member.Kind),
-        ContainerSpec = ContainerSpecMapper.Write(member.Container),
-        Resources = member.Resources is { } resources ? ResourceMapper.Write(resources) : null,
-        Options = Wire.OrNull(member.Options),
+        Name = container.Name,
+        Kind = KindName(container.Kind),
+        ContainerSpec = ContainerSpecMapper.Write(container.Container),
+        Resources = container.Resources is { } resources ? ResourceMapper.Write(resources) : null,
+        Options = Wire.OrNull(container.Options),
     };
 
-    private static PodContainerStatusDto Status(PodContainer member, PodContainerStatus status) => new()
+    private static PodContainerStatusDto Status(PodContainer container, PodContainerStatus status) => new()
     {
-        Name = member.Name,
-        Kind = KindName(member.Kind),
+        Name = container.Name,
+        Kind = KindName(container.Kind),
         State = status.State switch
         {
             PodContainerState.Waiting => "waiting",

@@ -11,29 +11,29 @@ internal static class PodValidator
 
     public static void Check(ServiceSpec spec, ServiceSpec? before)
     {
-        var (main, members) = (PodOptions.MainName.Of(spec), spec.Template.PodContainers());
+        var (main, podContainers) = (PodOptions.MainName.Of(spec), spec.Template.PodContainers());
         Name($"label {PodOptions.MainName.Label}", main);
-        if (members.IsEmpty)
+        if (podContainers.IsEmpty)
             return;
-        if (members.Length > TaskContainers.MaxPodContainers)
+        if (podContainers.Length > TaskContainers.MaxPodContainers)
             throw ApiException.Bad(
                 $"{Field}: more than the limit of {TaskContainers.MaxPodContainers} init containers and sidecars");
         var names = new HashSet<string>(StringComparer.Ordinal);
-        foreach (var member in members)
+        foreach (var podContainer in podContainers)
         {
-            Name(Field, member.Name);
-            if (member.Name == main)
+            Name(Field, podContainer.Name);
+            if (podContainer.Name == main)
                 throw ApiException.Bad($"{Field}: '{main}' is the name of the main container: choose another name, or "
                     + $"set the label {PodOptions.MainName.Label}");
-            if (!names.Add(member.Name))
-                throw ApiException.Bad($"{Field}: two containers are named '{member.Name}'");
+            if (!names.Add(podContainer.Name))
+                throw ApiException.Bad($"{Field}: two containers are named '{podContainer.Name}'");
             try
             {
-                Check(spec, member, before?.Template.PodContainer(member.Name));
+                Check(spec, podContainer, before?.Template.PodContainer(podContainer.Name));
             }
             catch (ApiException error)
             {
-                throw PodMapper.ForContainer(member.Name, error);
+                throw PodMapper.ForContainer(podContainer.Name, error);
             }
         }
         RequireSameDrivers(spec.Template);
@@ -47,22 +47,22 @@ internal static class PodValidator
                 + $"and -, at most {Limits.NameLength} characters, with a letter or digit at both ends");
     }
 
-    private static void Check(ServiceSpec spec, PodContainer member, PodContainer? before)
+    private static void Check(ServiceSpec spec, PodContainer podContainer, PodContainer? before)
     {
-        ContainerValidator.Check(member.Container, before?.Container);
-        ResourceValidator.Check(member.Resources);
-        TextChecks.Labels("Options", member.Options);
-        if (member.Options.Keys.FirstOrDefault(label => !PerContainerOptions.Contains(label)) is { } other)
+        ContainerValidator.Check(podContainer.Container, before?.Container);
+        ResourceValidator.Check(podContainer.Resources);
+        TextChecks.Labels("Options", podContainer.Options);
+        if (podContainer.Options.Keys.FirstOrDefault(label => !PerContainerOptions.Contains(label)) is { } other)
             throw ApiException.Bad(ServiceOptions.Find(other) is null
                 ? $"Options: unknown option {other}: expected one of {PerContainerOptions.List}"
                 : $"Options: {other} applies to the whole service: set it as a service label");
         // Without the service's labels, which were checked with the main container.
-        var view = spec.ViewOf(member) with { Labels = member.Options };
+        var view = spec.ViewOf(podContainer) with { Labels = podContainer.Options };
         if (TaskWideSetting(view) is { } setting)
             throw ApiException.Bad($"{setting} must be set on the main container, and then applies to the whole task");
         if (OptionRules.Validate(view) is { } problem)
             throw ApiException.Bad(problem);
-        if (member.Kind == PodContainerKind.Init && SidecarOnlySetting(member) is { } unused)
+        if (podContainer.Kind == PodContainerKind.Init && SidecarOnlySetting(podContainer) is { } unused)
             throw ApiException.Bad($"an init container cannot have {unused}: remove it, or use a sidecar");
     }
 
@@ -81,11 +81,11 @@ internal static class PodValidator
         _ => null,
     };
 
-    private static string? SidecarOnlySetting(PodContainer member) =>
-        member.Options.Keys.FirstOrDefault(label => PerContainerOptions.IsProbe(label)
+    private static string? SidecarOnlySetting(PodContainer podContainer) =>
+        podContainer.Options.Keys.FirstOrDefault(label => PerContainerOptions.IsProbe(label)
             || label == PodOptions.PreStop.Label || label == PodOptions.PreStopSleep.Label) is { } option
             ? $"the option {option}"
-        : member.Container.Health?.Test is [not "NONE", ..] ? "a health check"
+        : podContainer.Container.Health?.Test is [not "NONE", ..] ? "a health check"
         : null;
 
     /// <summary>The first container creates a volume, and the engine ignores the options of the others.</summary>

@@ -56,9 +56,9 @@ internal static class SpecWarnings
             if (NodeAttribute.FindPrefixed(key.Trim()) is null)
                 warnings.Add($"placement preference '{key}' has no prefix, so it means a label of the engine; for a "
                     + $"label of the node, write node.labels.{key}");
-        foreach (var member in spec.Template.PodContainers())
-            if (member.Container.StopGracePeriod is not null)
-                warnings.Add($"container {member.Name}: the stop grace period has no effect; all containers stop "
+        foreach (var podContainer in spec.Template.PodContainers())
+            if (podContainer.Container.StopGracePeriod is not null)
+                warnings.Add($"container {podContainer.Name}: the stop grace period has no effect; all containers stop "
                     + "within that of the main container");
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
         if (spec.Template.AllContainers().SelectMany(item => item.Command.Concat(item.Args)).Any(HasPlaceholder))

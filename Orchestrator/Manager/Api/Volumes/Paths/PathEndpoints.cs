@@ -14,8 +14,8 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
 /// <summary>
-/// Pins services to the node that has their bind-mounted host paths, like node affinity. That node is a service's
-/// "home", and is stored in its placement record. To "bind" a path means this pinning, not the mount.
+/// Pins services to the node that has their bind-mounted host paths, like node affinity. The pin is stored in the
+/// service's placement record. In routes and DTOs, to "bind" a path means this pinning, not the mount.
 /// </summary>
 internal sealed class PathEndpoints(ApiContext context)
 {
@@ -40,12 +40,12 @@ internal sealed class PathEndpoints(ApiContext context)
         var state = manager.State;
         var list = new BoundPathsDto
         {
-            Paths = PathsOf(PathHomes.RecordsIn(state, manager.Namespace)),
-            AcceptsUploads = state.Level >= Formats.DataSafety,
+            Paths = PathsOf(HostPathPins.RecordsIn(state, manager.Namespace)),
+            AcceptsUploads = state.Format >= Formats.DataSafety,
             RemovedWriters =
             [
                 .. from record in state.Placements.Values
-                   where record.Namespace == manager.Namespace && record is { Home: null, Nodes.IsEmpty: false }
+                   where record.Namespace == manager.Namespace && record is { Pin: null, Nodes.IsEmpty: false }
                    where state.ServiceNamed(record.DisplayName) is null
                    select record.DisplayName,
             ],
@@ -59,7 +59,7 @@ internal sealed class PathEndpoints(ApiContext context)
         var state = context.RequireManager(http).State;
         var node = Lookups.Node(state, http.RouteText("id")).Id;
         return RespondAsync(
-            http, state.Placements.Values.Where(record => record.Home?.NodeId == node),
+            http, state.Placements.Values.Where(record => record.Pin?.NodeId == node),
             [.. PathDiagnosis.WarningsFor(state, node)]);
     }
 
@@ -79,16 +79,16 @@ internal sealed class PathEndpoints(ApiContext context)
         var manager = RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
         var users = UsersOf(request, manager.State, manager.Namespace);
-        PathBinder binder = null!;
+        HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
         {
             var origin = state.Nodes.Values.FirstOrDefault(
                     node => !request.Local && node.IsReady && node.Description.Hostname == request.Hostname)
                 ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
-            binder = new PathBinder(state, origin, request.Local, manager.Time.GetUtcNow());
-            return binder.Bind(users);
+            pinner = new HostPathPinner(state, origin, request.Local, manager.Time.GetUtcNow());
+            return pinner.PinPaths(users);
         }, http.RequestAborted);
-        await RespondAsync(http, binder.Records, binder.Warnings);
+        await RespondAsync(http, pinner.Records, pinner.Warnings);
     }
 
     private async Task ResetAsync(HttpContext http)
@@ -104,7 +104,7 @@ internal sealed class PathEndpoints(ApiContext context)
         {
             var now = manager.Time.GetUtcNow();
             var reset = new PathReset(state, manager.Namespace, path, now);
-            records = node.Length == 0 ? reset.Unbind() : reset.BindTo(Lookups.Node(state, node));
+            records = node.Length == 0 ? reset.Unpin() : reset.PinTo(Lookups.Node(state, node));
             return PlacementRecords.Changes(state, records, now);
         }, http.RequestAborted);
         await RespondAsync(http, records, []);
@@ -125,7 +125,8 @@ internal sealed class PathEndpoints(ApiContext context)
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.Read(dto) with { Namespace = ns };
-            var user = new ServicePaths(spec, PathHomes.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source))
+            var user = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
+                .Where(path => names.ContainsKey(path.Source))
                 .Select(path => path with { Name = names[path.Source] }));
             var isNew = state.ServiceNamed(spec.Name) is null;
             users.Add(isNew && request.AbsolutePaths is { } absolute ? user.WithAbsolutePaths(absolute) : user);
@@ -139,7 +140,7 @@ internal sealed class PathEndpoints(ApiContext context)
     private ManagerContext RequireManager(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        ClusterLevel.Require(manager, Formats.DataSafety, "bound paths");
+        ClusterFormat.Require(manager, Formats.DataSafety, "bound paths");
         return manager;
     }
 
@@ -150,16 +151,16 @@ internal sealed class PathEndpoints(ApiContext context)
     private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> records) =>
     [
         .. from record in records
-           from path in record.Home?.Paths ?? []
+           from path in record.Pin?.Paths ?? []
            select new BoundPathDto
            {
                Service = record.DisplayName,
                Source = path.Source,
                Name = path.Name,
-               Node = record.Home!.Hostname,
-               Local = record.Home.NodeId == context.Node.Status.NodeId,
+               Node = record.Pin!.Hostname,
+               Local = record.Pin.NodeId == context.Node.Status.NodeId,
                Writable = path.IsWritable,
-               Confirmed = record.Home.IsConfirmed,
+               Confirmed = record.Pin.IsConfirmed,
            },
     ];
 }

@@ -24,7 +24,7 @@ internal sealed class BackendPool
     private readonly Backend[] _all;
     private readonly Backend[] _canaries = [];
     private readonly Backend[] _stable;
-    private readonly Backend[] _standbys;
+    private readonly Backend[] _fallbacks;
     private readonly int _canaryPercent;
     private readonly Dictionary<ulong, Backend> _byHash = [];
 
@@ -37,9 +37,9 @@ internal sealed class BackendPool
         (_all, _random) = (backends, (ulong)seed);
         foreach (var (backend, task) in backends.Zip(service.Tasks))
             (backend.Spec, _byHash[backend.Hash]) = (task, backend);
-        // A standby is an old task that stays as a last resort until its replacement has been ready long enough.
-        _standbys = Array.FindAll(backends, backend => backend.Spec.IsStandby);
-        _stable = Array.FindAll(backends, backend => !backend.Spec.IsStandby);
+        // A fallback is an old task that stays as a last resort until its replacement has been ready long enough.
+        _fallbacks = Array.FindAll(backends, backend => backend.Spec.IsFallback);
+        _stable = Array.FindAll(backends, backend => !backend.Spec.IsFallback);
         if (service.Http.Split is not { } split)
             return;
         _canaries = Array.FindAll(backends, backend => backend.Spec.Revision == split.Revision);
@@ -74,7 +74,7 @@ internal sealed class BackendPool
             && (int)(Mix(query.Affinity ?? NextRandom()) % 100) < _canaryPercent;
         var (first, second) = wantsCanary ? (_canaries, _stable) : (_stable, _canaries);
         return Choose(first, query, evenEjected: false) ?? Choose(second, query, evenEjected: false)
-            ?? Choose(_standbys, query, evenEjected: false)
+            ?? Choose(_fallbacks, query, evenEjected: false)
             ?? (evenEjected ? Choose(_all, query, evenEjected: true) : null);
     }
 

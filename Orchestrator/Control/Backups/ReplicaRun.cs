@@ -1,0 +1,145 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>
+/// Chooses which of a database's replicas runs a dump or restore command. The run locks no volume, as another replica
+/// can take over. The data identity (lineage) changes when the data starts over. Pure; one instance for each decision.
+/// </summary>
+public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
+{
+    private const int MaxTriedReplicas = 3;
+
+    /// <summary>Bounds the size of a run.</summary>
+    private const int MaxRecordedCopies = 100;
+
+    private readonly BackupReplica _replica = run.Replica!;
+
+    /// <summary>The chosen replica's copy, with the shared lineage; null if it is gone.</summary>
+    public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _replica.Volume) is { } copy
+        ? copy with { Origin = _replica.Lineage }
+        : null;
+
+    private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
+
+    /// <summary>The primary comes first: it has the newest data, and replication cannot cancel its dump.</summary>
+    private Candidate[] Running => field ??=
+    [
+        .. from copy in Copies
+           where state.Node(copy.NodeId) is { IsReady: true }
+           from task in VolumeHolds.UsersOf(state, copy)
+           where task is { Run: 0, Status.State: TaskState.Running, Desired: TaskState.Running }
+               && VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)
+           let isPrimary = task.Status.IsPrimary && Primaries.Of(state, task.ServiceId)?.Id == task.Id
+           orderby !isPrimary, copy.Meta.CreatedAt
+           select new Candidate(copy, task, isPrimary),
+    ];
+
+    private IEnumerable<Candidate> Ready =>
+        Running.Where(replica => replica.Task.Status.IsServing && !_replica.Failed.Contains(replica.Copy.DisplayName));
+
+    /// <summary>A repository in a folder may be local, so restic stays on one node while the replica changes.</summary>
+    /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
+    public static NodeId? FolderNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
+    {
+        var last = new BackupCatalog(state).BackupsOf(ns, volume).LastOrDefault(
+            past => past.Phase == BackupPhase.Succeeded && past.Settings.Repository.Location == repository.Location);
+        return repository.IsFolder && last?.NodeId is { } id && state.Node(id) is { IsReady: true } ? id : null;
+    }
+
+    /// <returns>the run with its replica, and with the node that runs restic</returns>
+    /// <exception cref="StorageException">no replica can run the command</exception>
+    public BackupRun Assign()
+    {
+        var copy = (run.IsRestore ? RestoreTarget() : Ready.FirstOrDefault() ?? throw NotReady(run.Volume)).Copy;
+        var repository = run.Settings.Repository;
+        // Unlike the primary's node, the first replica's is found again when the runs were deleted.
+        var host = repository.IsFolder && _replica.Failed.IsEmpty
+            ? Copies.First(other => state.Node(other.NodeId) is { IsReady: true })
+            : copy;
+        return run with
+        {
+            NodeId = run.NodeId
+                ?? FolderNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) ?? host.NodeId,
+            Replica = _replica with
+            {
+                Volume = copy.DisplayName, Copies = [.. Copies.Take(MaxRecordedCopies).Select(other => other.Lineage)],
+            },
+        };
+    }
+
+    /// <exception cref="StorageException">the chosen replica can no longer run the command</exception>
+    public Volume RequireCopy()
+    {
+        if (run.IsRestore && !IsChosen(RestoreTarget()))
+            throw StorageException.Conflict("another member became the primary: repeat the restore");
+        return run.IsRestore || Ready.Any(IsChosen) ? Copy! : throw NotReady(_replica.Volume);
+    }
+
+    /// <returns>the backup in the phase from which it is retried; null if the step's result is final</returns>
+    public BackupRun? Retry(ResticResult result)
+    {
+        var hasDumpFailed = result is { Error.Length: > 0, IsLocked: false, Snapshot.Length: 0 };
+        if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed)
+            return null;
+        var retry = (run with { Warning = "" }).WithWarning($"member {_replica.Volume}: {result.Error}");
+        // A small dump of any other replica may only show that this replica has not caught up.
+        var isPrimaryEmptied = result.IsEmptied && Running.Any(replica => IsChosen(replica) && replica.IsPrimary);
+        if (!isPrimaryEmptied && _replica.Failed.Length + 1 < MaxTriedReplicas && !Ready.All(IsChosen))
+            return retry with
+            {
+                Phase = BackupPhase.Queued, NodeId = null,
+                Replica = _replica with { Failed = _replica.Failed.Add(_replica.Volume) },
+            };
+        return result.IsEmptied
+            ? retry with { Phase = BackupPhase.Preparing, Replica = _replica with { Lineage = run.Id } }
+            : null;
+    }
+
+    /// <summary>The data starts a new lineage only if no running replica is left from the last run.</summary>
+    public BackupRun WithLineage(SnapshotHistory history) => _replica.Lineage.Length > 0
+        ? run
+        : run with { Replica = _replica with { Lineage = ContinuedLineage(history) ?? run.Id } };
+
+    private static StorageException NotReady(string volume) =>
+        StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
+
+    private bool IsChosen(Candidate candidate) => candidate.Copy.DisplayName == _replica.Volume;
+
+    private string? ContinuedLineage(SnapshotHistory history)
+    {
+        var last = new BackupCatalog(state).Runs[run.Subject]
+            .Where(past => past is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
+            .MaxBy(past => past.PhaseStartedAt);
+        if (last is { Replica: { } earlier })
+        {
+            var lineage = last.IsRestore ? last.Lineage : earlier.Lineage;
+            return Running.Any(replica => earlier.Copies.Contains(replica.Copy.Lineage)) ? lineage : null;
+        }
+        return history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
+            && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time)
+                ? SnapshotNames.LineageOf(newest)
+                : null;
+    }
+
+    private Candidate RestoreTarget()
+    {
+        var probed = Running.Select(replica => state.Service(replica.Task.ServiceId)).OfType<Service>()
+            .FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
+        if (probed is null)
+        {
+            var pattern = _replica.Volume.Length > 0 ? _replica.Volume : run.Volume;
+            return Ready.FirstOrDefault(replica => SlotTemplates.Matches(pattern, replica.Copy.DisplayName))
+                ?? throw NotReady(pattern);
+        }
+        return Array.Find(Running, replica => replica.IsPrimary) ?? throw StorageException.Conflict(
+            "a dump is restored through the primary, but no task passes the role probe: see "
+            + $"swarmnet service ps {probed.Spec.Name}{Namespaces.Flag(run.Namespace)}");
+    }
+
+    private sealed record Candidate(Volume Copy, ServiceTask Task, bool IsPrimary);
+}

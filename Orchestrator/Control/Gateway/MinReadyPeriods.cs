@@ -1,0 +1,56 @@
+using System.Runtime.CompilerServices;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+using Orchestrator.Core.Primitives.Collections;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>
+/// Chooses the min-ready period (<see cref="Assignment.MinReady"/>, the manual's "trial"): how long a new version's
+/// task must stay ready, like Kubernetes' minReadySeconds. A fallback is an old task that keeps running meanwhile.
+/// </summary>
+public static class MinReadyPeriods
+{
+    /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
+    private static readonly ConditionalWeakTable<SortedMap<ServiceTask>, HashSet<ulong>> ServingRevisions = [];
+
+    /// <summary>Not in a rollback, which must also restore tasks that never listened.</summary>
+    public static bool AppliesTo(Service service, ulong revision) =>
+        service.UpdateStatus is { State: UpdateState.Updating } && revision == service.TemplateRevision
+        && AppliesTo(service.Spec);
+
+    public static bool AppliesTo(ServiceSpec spec) =>
+        spec is { HasAutomaticOrder: true, Update: null or { Order: null } } && GatewayOptions.Domains.IsSet(spec);
+
+    /// <returns>zero if the version already serves, or if waiting could prolong an outage</returns>
+    public static TimeSpan? Of(StateSnapshot state, ServiceTask task)
+    {
+        if (state.Service(task.ServiceId) is not { } service || !AppliesTo(service, task.Revision))
+            return null;
+        var serving = ServingRevisions.GetValue(state.TasksOf(service.Id), static tasks =>
+        [
+            .. tasks.Values
+                .Where(t => t.Desired <= TaskState.Complete && t.Status is { IsServing: true, AwaitsMinReady: false })
+                .Select(t => t.Revision),
+        ]);
+        var isWaived = serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null;
+        return isWaived ? TimeSpan.Zero : LengthOf(service);
+    }
+
+    /// <summary>A leader before version 0.5 would stop the old tasks as soon as the new ones run.</summary>
+    public static bool UsesFallbacks(StateSnapshot state, Service service) =>
+        AppliesTo(service, service.TemplateRevision) && state.Format >= Formats.Version05
+        && service.UpdateStatus!.Canary == 0 && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;
+
+    private static TimeSpan LengthOf(Service service)
+    {
+        // The period counts against the deadline, most of which must remain for the start.
+        TimeSpan[] limits =
+        [
+            Defaults.UpdateMonitor, service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor,
+            ServiceOptions.UpdateDeadline.Of(service.Spec) / 4,
+        ];
+        return limits.Min();
+    }
+}

@@ -1,0 +1,63 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Services;
+
+/// <summary>
+/// Keeps an update's old tasks running as fallbacks (<see cref="Assignment.HasFallback"/>) until a new task has stayed
+/// ready for its min-ready period (Kubernetes' minReadySeconds). They take over if the new version fails first. Pure.
+/// </summary>
+public sealed class FallbackTasks
+{
+    /// <summary>The slots that have a fallback and do not count against the parallelism.</summary>
+    private readonly HashSet<TaskSlot> _extraSlots;
+
+    private FallbackTasks(HashSet<TaskSlot> extraSlots) => _extraSlots = extraSlots;
+
+    /// <returns>null unless a min-ready period is in progress</returns>
+    internal static FallbackTasks? Of(TaskPlan plan, Service service, int parallelism)
+    {
+        if (!MinReadyPeriods.UsesFallbacks(plan.State, service))
+            return null;
+        var isNew = ServingByVersion(plan.Active, service);
+        if (!IsUnproven(isNew))
+            return null;
+        var oldSlots = isNew[false].Select(task => task.SlotKey).ToHashSet();
+        return new FallbackTasks(
+        [
+            .. isNew[true].OrderBy(task => task.RunningSince).Select(task => task.SlotKey)
+                .Where(oldSlots.Contains).Take(parallelism),
+        ]);
+    }
+
+    /// <summary>The serving tasks that the proxies use only if no other task can be reached.</summary>
+    public static HashSet<TaskId> Fallbacks(StateSnapshot state, Service service)
+    {
+        if (!MinReadyPeriods.UsesFallbacks(state, service))
+            return [];
+        var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
+        var replaced = isNew[true].Select(task => task.SlotKey).ToHashSet();
+        return [.. isNew[false].Where(task => replaced.Contains(task.SlotKey)).Select(task => task.Id)];
+    }
+
+    /// <summary>The tasks that get requests only through the proxies, which can retry them on a fallback.</summary>
+    public static HashSet<TaskId> AwaitingMinReady(StateSnapshot state, Service service)
+    {
+        if (service.UpdateStatus is not { State: UpdateState.Updating or UpdateState.Paused })
+            return [];
+        var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
+        return IsUnproven(isNew) ? [.. isNew[true].Select(task => task.Id)] : [];
+    }
+
+    /// <summary>Whether the update may move past this slot. Limits the extra tasks to twice the parallelism.</summary>
+    public bool AllowsNextSlot(TaskSlot slot) => _extraSlots.Contains(slot);
+
+    /// <summary>Old tasks still serve, and no new task has completed its min-ready period.</summary>
+    private static bool IsUnproven(ILookup<bool, ServiceTask> isNew) =>
+        isNew[false].Any() && isNew[true].All(task => task.Status.AwaitsMinReady);
+
+    /// <returns>true for the tasks of the newest template</returns>
+    private static ILookup<bool, ServiceTask> ServingByVersion(IEnumerable<ServiceTask> tasks, Service service) => tasks
+        .Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
+        .ToLookup(task => task.Revision == service.TemplateRevision);
+}

@@ -1,0 +1,172 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// Pins the services of one deployment to the nodes that have their project paths (relative bind mounts), like node
+/// affinity. The pin is stored in the service's row (<see cref="PlacementRecord"/>). A user is a service. Services that
+/// share data form a group. Each keeps its stored pin if it can; otherwise it joins the first allowed node that has its
+/// data or its group's, or else gets a new node. Pure; use one instance per decision.
+/// </summary>
+/// <param name="state">the view of the stack's namespace</param>
+/// <param name="origin">the node that has the project folder, or is most likely to</param>
+/// <param name="isLocal">the client has seen the folder on that node</param>
+public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
+{
+    private const int MaxAlternatives = 20;
+    private const int MaxEarlierPaths = 50;
+
+    private readonly SortedDictionary<string, PlacementRecord> _rows = new(StringComparer.Ordinal);
+
+    public List<string> Warnings { get; } = [];
+
+    public IEnumerable<PlacementRecord> Records => _rows.Values;
+
+    /// <summary>A new service that mounts a pinned path by its absolute name runs where that path is.</summary>
+    public static IEnumerable<Change> Inherit(StateSnapshot state, ServiceSpec spec, DateTimeOffset now)
+    {
+        if (state.Placements.IsEmpty || !HostPathPins.HostPathsOf(spec).Any()
+            || HostPathPins.Of(state, spec) is not null)
+            return [];
+        var user = new ServicePaths(spec, HostPathPins.HostPathsOf(spec));
+        var pin = HostPathPins.RecordsIn(state, spec.Namespace).Select(row => row.Pin!).FirstOrDefault(
+            item => item.IsConfirmed && item.Paths.Any(user.Overlaps) && MayRunOn(state.Node(item.NodeId), user));
+        if (pin is null || user.AllowsFailover || user.NeedsSeveralNodes)
+            return [];
+        pin = pin with { Paths = user.Paths.RemoveAll(path => !pin.Overlaps(path.Source)) };
+        return PlacementRecords.Changes(state, [PlacementRecords.RowOf(state, spec, now) with { Pin = pin }], now);
+    }
+
+    public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> users)
+    {
+        foreach (var user in users.Where(u => u is { NeedsSeveralNodes: true, AllowsFailover: false, Paths: [_, ..] }))
+            if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
+                Warnings.Add($"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
+                    + "each node needs its own copy. For a file, use a config instead");
+        foreach (var group in ServicePaths.Groups(users.Where(user => !user.AllowsFailover && !user.NeedsSeveralNodes)))
+        {
+            var unpinned = group.Where(user => !TryKeepPin(user) && !StaysUnpinned(user)).ToList();
+            // Services with the fewest eligible nodes choose first, and the others join them.
+            foreach (var user in unpinned.OrderBy(user => user.Paths.IsEmpty).ThenBy(user => NodesFor([user]).Count))
+                Choose(user, group);
+        }
+        return PlacementRecords.Changes(state, _rows.Values, now);
+    }
+
+    /// <param name="node">null if it was removed: the service then waits for its data</param>
+    private static bool MayRunOn(Node? node, ServicePaths user) => node is null || PlacementFit.Allows(node, user.Spec);
+
+    /// <returns>false if the service is not pinned yet</returns>
+    private bool TryKeepPin(ServicePaths user)
+    {
+        if (user.Paths.IsEmpty || HostPathPins.StoredFor(state, user.Spec) is not { Paths.IsEmpty: false } pin)
+            return false;
+        var exists = state.ServiceNamed(user.Spec.Name) is not null;
+        var isKept = pin.IsConfirmed
+            ? exists || pin.Paths.Any(old => user.Overlaps(old) || user.Paths.Any(path => path.Name == old.Name))
+            : exists && MayRunOn(state.Node(pin.NodeId), user);
+        if (!isKept)
+            return false;
+        var earlier = pin.Paths.ExceptBy(user.Paths.Select(path => path.Source), path => path.Source);
+        Put(user, pin with { Paths = [.. user.Paths, .. earlier.Take(MaxEarlierPaths)] });
+        return true;
+    }
+
+    /// <summary>The service already runs without a pin, so its data may be on any node.</summary>
+    private bool StaysUnpinned(ServicePaths user)
+    {
+        if (LastNodesOf(user.Spec).Skip(1).Any())
+            return true;
+        if (state.ServiceNamed(user.Spec.Name)?.Spec is not { } stored)
+            return false;
+        if (user.Paths.IsEmpty)
+            return true;
+        if (ServiceOptions.VolumeFailover.Of(stored) || HostPathPins.Of(state, stored) is not null)
+            return false;
+        var targets = user.Spec.Template.AllMounts()
+            .Where(mount => user.Paths.Any(path => path.Source == MountPaths.HostPathOf(mount)))
+            .Select(mount => mount.Target).ToHashSet();
+        return HostPathPins.HostPathsOf(stored).Any(user.Overlaps)
+            || stored.Template.AllMounts().Any(mount => mount.Type == MountType.Bind && targets.Contains(mount.Target));
+    }
+
+    private void Choose(ServicePaths user, List<ServicePaths> group)
+    {
+        // A service that has dropped its paths keeps their record, in case it mounts them again.
+        if (user.Paths.IsEmpty && HostPathPins.StoredFor(state, user.Spec) is { IsConfirmed: true })
+            return;
+        var atOrigin = PinTo(origin) with { Paths = user.Paths };
+        var stored = HostPathPins.RecordsIn(state, user.Spec.Namespace)
+            .Where(row => row.Pin!.IsConfirmed || state.ServiceNamed(row.DisplayName) is not null);
+        var sharers = _rows.Values.UnionBy(stored, row => row.Key)
+            .Where(row => row.Key != user.Key && row.Pin!.Paths.Any(user.Overlaps))
+            .OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!)).ToList();
+        var candidates = DataNodesOf(user).Select(PinTo)
+            .Concat(sharers.Select(row => row.Pin!))
+            .Concat(group.Select(other => _rows.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>())
+            .Concat(group.SelectMany(DataNodesOf).Select(PinTo));
+        var pin = candidates.FirstOrDefault(item => MayRunOn(state.Node(item.NodeId), user)) ?? NewPin(user, group);
+        Put(user, pin with { Paths = user.Paths });
+        if (user.Paths.IsEmpty)
+            return;
+        var (name, source) = (user.Spec.Name, user.Paths[0].Source);
+        if (sharers.Find(row => row.Pin!.NodeId != pin.NodeId && HostPathPins.ShareData(atOrigin, row.Pin)) is { } peer)
+            Warnings.Add($"{name} and {peer.DisplayName} mount the same path, but constraints or volumes keep them on "
+                + $"nodes {pin.Hostname} and {peer.Pin!.Hostname}: they will not see each other's files");
+        foreach (var nodes in user.NodesWithContent.Where(nodes => !nodes.Contains(pin.Hostname)))
+            Warnings.Add($"{name} starts on node {pin.Hostname}, but {nodes.Key} has content only on "
+                + $"{string.Join(", ", nodes)}. To use that data, run: swarmnet volume reset --node {nodes.First()} "
+                + $"{ShellWords.Quote(nodes.Key)}{Namespaces.Flag(user.Spec.Namespace)}");
+        if (AutoscaleOptions.MaxConcurrency(user.Spec) > 1 && state.Nodes.Count > 1)
+            Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
+                + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
+    }
+
+    private HostPathPin NewPin(ServicePaths user, List<ServicePaths> group)
+    {
+        var nodes = NodesFor(group);
+        if (nodes.Count == 0)
+            nodes = NodesFor([user]);
+        // Only project paths are known to be on the client's node.
+        if (nodes.Count > 0 && group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
+            nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
+        else if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))
+            return PinTo(origin);
+        return PinTo(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(n => n.Id)] };
+
+        (int, int) Rank(Node node) => (
+            -group.SelectMany(item => item.NodesWithContent).Count(nodes => nodes.Contains(node.Description.Hostname)),
+            state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
+    }
+
+    private List<Node> NodesFor(List<ServicePaths> users) =>
+    [
+        .. state.Nodes.Values
+            .Where(node => node.IsSchedulable || (isLocal && node.Id == origin.Id))
+            .Where(node => users.TrueForAll(user => PlacementFit.RejectionOf(node, user.Spec) is null))
+            .OrderBy(node => node.Id != origin.Id),
+    ];
+
+    /// <summary>The nodes where the service already has data.</summary>
+    private IEnumerable<Node> DataNodesOf(ServicePaths user) => user.Volumes
+        .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
+        .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(user.Spec));
+
+    /// <summary>The nodes where tasks of this service name have written to unpinned host paths.</summary>
+    private IEnumerable<Node> LastNodesOf(ServiceSpec spec)
+    {
+        var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
+            .Any(path => path.IsWritable && MountSources.MayHoldData(path.Source));
+        return writes && PlacementRecords.RowOf(state, spec, now) is { Pin: not { IsConfirmed: true } } row
+            ? row.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>()
+            : [];
+    }
+
+    private static HostPathPin PinTo(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
+
+    private void Put(ServicePaths user, HostPathPin pin) =>
+        _rows[user.Key] = PlacementRecords.RowOf(state, user.Spec, now) with { Pin = pin };
+}

@@ -1,0 +1,116 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>
+/// Finds the nodes to which relative bind mounts pin their services, and updates these pins from task statuses. Each
+/// <see cref="HostPathPin"/> is stored in the service's <see cref="PlacementRecord"/> (a row). Pure.
+/// </summary>
+public static class HostPathPins
+{
+    public static string KeyOf(ServiceSpec spec) => Namespaces.Qualify(spec.Namespace, spec.Name);
+
+    public static HostPathPin? StoredFor(StateSnapshot state, ServiceSpec spec) =>
+        state.Placements.IsEmpty || spec.Mode.IsPerNode ? null : state.Placements.GetValueOrDefault(KeyOf(spec))?.Pin;
+
+    /// <returns>with only the paths that the spec mounts; null if it mounts none of them</returns>
+    public static HostPathPin? Of(StateSnapshot state, ServiceSpec spec)
+    {
+        if (!spec.Template.HasMounts() || StoredFor(state, spec) is not { } pin)
+            return null;
+        var mounted = HostPathsOf(spec).ToArray();
+        var paths = pin.Paths.RemoveAll(path => !mounted.Any(used => MountSources.Overlap(path.Source, used.Source)));
+        return paths.IsEmpty ? null : pin with { Paths = paths };
+    }
+
+    /// <summary>All host paths that the spec mounts, pinned or not.</summary>
+    public static IEnumerable<ProjectPath> HostPathsOf(ServiceSpec spec) =>
+        from mount in spec.Template.AllMounts()
+        group mount by MountPaths.HostPathOf(mount) into mounts
+        where mounts.Key is not null
+        select new ProjectPath { Source = mounts.Key, IsWritable = mounts.Any(mount => !mount.ReadOnly) };
+
+    /// <summary>The records of a namespace that have pinned paths, including those of removed services.</summary>
+    public static IEnumerable<PlacementRecord> RecordsIn(StateSnapshot state, string ns) =>
+        state.Placements.Values.Where(row => row.Pin is { Paths.IsEmpty: false } && row.Namespace == ns);
+
+    /// <summary>Adds all records on the same node that share writable paths with these, directly or not.</summary>
+    public static List<PlacementRecord> WithSharers(
+        IEnumerable<PlacementRecord> first, IEnumerable<PlacementRecord> all)
+    {
+        var group = first.ToList();
+        var others = all.ExceptBy(group.Select(row => row.Key), row => row.Key).ToList();
+        for (var at = 0; at < group.Count; at++)
+        {
+            var pin = group[at].Pin!;
+            var shares = others.ToLookup(row => row.Pin!.NodeId == pin.NodeId && ShareData(pin, row.Pin));
+            group.AddRange(shares[true]);
+            others = [.. shares[false]];
+        }
+        return group;
+    }
+
+    /// <summary>One of them writes to a path that the other mounts.</summary>
+    public static bool ShareData(HostPathPin left, HostPathPin right) =>
+        left.Paths.Any(path => path.IsWritable && right.Overlaps(path.Source))
+        || right.Paths.Any(path => path.IsWritable && left.Overlaps(path.Source));
+
+    /// <summary>Pins the paths of a host's former nodes to its current one.</summary>
+    public static IEnumerable<Change> AfterRejoin(StateSnapshot state, Node? node)
+    {
+        if (node is not { IsReady: true, Description.Volumes.FormerNodeIds: { IsEmpty: false } former })
+            yield break;
+        foreach (var row in state.Placements.Values)
+            if (row.Pin is { } pin && former.Contains(pin.NodeId.Value)
+                && pin.Hostname == node.Description.Hostname && state.Node(pin.NodeId) is not { IsDown: false })
+                yield return Change.Update(row with { Pin = pin with { NodeId = node.Id } });
+    }
+
+    /// <summary>Confirms the pin when a task has run, or tries another node if a path is missing there.</summary>
+    /// <param name="task">the task with its new status</param>
+    /// <param name="changed">the records that this batch of statuses changes, by key</param>
+    public static void UpdateFrom(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
+    {
+        var spec = state.SpecOf(task);
+        var row = Current(state.Placements[KeyOf(spec)]);
+        if (row.Pin is not { } pin || task.Desired > TaskState.Complete
+            || task.NodeId is not { } id || state.Node(id) is not { } node)
+            return;
+        if (VolumeMounts.HasRun(task))
+        {
+            if (pin.Paths.IsEmpty)
+                changed[row.Key] = row with { Pin = null };
+            else if (Of(state, spec) is not null
+                && (!pin.IsConfirmed || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never))
+                changed[row.Key] = row with { Pin = pin.ConfirmedOn(node) };
+            return;
+        }
+        var isPathMissing = task.Status.State == TaskState.Rejected && id == pin.NodeId
+            && pin.Paths.Any(path => task.Status.CannotMount(path.Source));
+        if (!isPathMissing)
+            return;
+        if (pin.Alternatives.Select(state.Node).FirstOrDefault(other => other is { IsSchedulable: true }) is { } next)
+            MovePins(WithSharers([row], RecordsIn(state, spec.Namespace).Select(Current)), id, next, changed);
+
+        PlacementRecord Current(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
+    }
+
+    /// <summary>Services that share data move together, or not at all.</summary>
+    private static void MovePins(
+        List<PlacementRecord> group, NodeId previous, Node next, IDictionary<string, PlacementRecord> changed)
+    {
+        if (!group.TrueForAll(row => row.Pin!.Alternatives.Contains(next.Id)))
+            return;
+        foreach (var row in group)
+            changed[row.Key] = row with
+            {
+                Pin = row.Pin! with
+                {
+                    NodeId = next.Id,
+                    Hostname = next.Description.Hostname,
+                    Alternatives = row.Pin.Alternatives.Remove(next.Id).Add(previous),
+                },
+            };
+    }
+}

@@ -1,0 +1,50 @@
+using MessagePack;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Serialization;
+
+namespace Orchestrator.Core.Model;
+
+/// <summary>
+/// Pins a service to the node that has its <c>ProjectPath</c> files, like a required node affinity. The API and the
+/// manual call such paths "bound". The pin is not part of the spec, so no update or rollback changes it.
+/// </summary>
+[MessagePackObject]
+public sealed record HostPathPin
+{
+    [Key(0)] public required NodeId NodeId { get; init; }
+
+    /// <summary>Identifies the node in messages after the node was removed.</summary>
+    [Key(1)] public string Hostname { get; init; } = "";
+
+    /// <summary>
+    /// Newest first; older paths are kept for rollbacks. Empty if the service only has to start beside a pinned one.
+    /// </summary>
+    [Key(2)] public ImmutableArray<ProjectPath> Paths { get; init; } = [];
+
+    /// <summary>A task has run on the node, or a user has chosen it.</summary>
+    [Key(3)] public bool IsConfirmed { get; init; }
+
+    /// <summary>If the node is a guess: the nodes to try next when a path is missing there.</summary>
+    [Key(4)] public ImmutableArray<NodeId> Alternatives { get; init; } = [];
+
+    public HostPathPin ConfirmedOn(Node node) =>
+        this with { NodeId = node.Id, Hostname = node.Description.Hostname, IsConfirmed = true, Alternatives = [] };
+
+    public bool IsSameAs(HostPathPin? other) => other is not null && Canonical.Same(this, other);
+
+    /// <param name="source">normalized</param>
+    public bool Overlaps(string source) => Paths.Any(path => MountSources.Overlap(path.Source, source));
+}
+
+/// <summary>A host path that a Compose file gives relative to its folder.</summary>
+[MessagePackObject]
+public sealed record ProjectPath
+{
+    /// <summary>Absolute and normalized.</summary>
+    [Key(0)] public required string Source { get; init; }
+
+    /// <summary>Relative to the project folder, and so the same in every checkout. Empty if unknown.</summary>
+    [Key(1)] public string Name { get; init; } = "";
+
+    [Key(2)] public bool IsWritable { get; init; }
+}

@@ -1,0 +1,74 @@
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Api.Volumes.Paths;
+
+/// <summary>
+/// Warns about writable bind mounts whose service is not pinned to the node with the data.
+/// Managers cannot pin it themselves, because only the client knows whether a path is on a shared file system. Pure.
+/// </summary>
+internal static class UnpinnedPaths
+{
+    /// <summary>For a service that Docker's client has stored, which sends <c>./data</c> as an absolute path.</summary>
+    public static IEnumerable<string> AfterWrite(StateSnapshot state, ServiceId id, string? userAgent)
+    {
+        if (!UserAgents.IsDocker(userAgent)
+            || state.Service(id) is not { Spec: var spec } service || PathOf(state, service) is not { } path)
+            yield break;
+        var nodes = NodesOf(state, id);
+        if (nodes.Length > 1)
+            yield break; // the replicas already use the folders of several nodes
+        var node = nodes.FirstOrDefault()?.Description.Hostname
+            ?? $"$(swarmnet service ps {spec.Name}{Namespaces.Flag(spec.Namespace)} --format "
+            + "'{{.Node}}' | head -1)";
+        yield return $"path {path} is not bound to a node, so service {spec.Name} may restart on another node without "
+            + "its data. Unless all nodes share the path, bind it once the service runs: "
+            + BindCommand(spec, node, path);
+    }
+
+    /// <summary>For a drain or the removal of the node.</summary>
+    public static IEnumerable<string> WarningsFor(StateSnapshot state, Node node)
+    {
+        var host = node.Description.Hostname;
+        var ids = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && ShouldRun(task))
+            .Select(task => task.ServiceId).Distinct();
+        foreach (var service in ids.Select(state.Service).OfType<Service>())
+        {
+            if (PathOf(state, service) is not { } path || NodesOf(state, service.Id).Length > 1)
+                continue;
+            var (spec, flag) = (service.Spec, Namespaces.Flag(service.Namespace));
+            yield return $"path {path} is not bound to node {host}, so service {HostPathPins.KeyOf(spec)} will start "
+                + "elsewhere without its data, unless all nodes share the path. To make it wait for this node: "
+                + $"swarmnet service scale {spec.Name}=0{flag} && {BindCommand(spec, host, path)} && "
+                + $"swarmnet service scale -d {spec.Name}={state.ReplicasOf(service)}{flag}";
+        }
+    }
+
+    private static string BindCommand(ServiceSpec spec, string node, string path) =>
+        $"swarmnet volume reset --node {node} {ShellWords.Quote(path)}{Namespaces.Flag(spec.Namespace)}";
+
+    /// <returns>null if the service has no such path, or if something else keeps it on its node</returns>
+    private static string? PathOf(StateSnapshot state, Service service)
+    {
+        var spec = service.Spec;
+        if (!spec.Template.HasMounts() || HostPathPins.Of(state, spec) is not null)
+            return null;
+        var mounts = new ServicePaths(spec, HostPathPins.HostPathsOf(spec).Where(path =>
+            path.IsWritable && MountSources.IsData(path.Source)));
+        if (mounts.Paths.IsEmpty || mounts.AllowsFailover || mounts.NeedsSeveralNodes
+            || (!mounts.Volumes.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
+            return null;
+        var hasChoice = state.Nodes.Values.Where(node => PlacementFit.Allows(node, spec)).Skip(1).Any();
+        return hasChoice ? mounts.Paths[0].Source : null;
+    }
+
+    private static Node[] NodesOf(StateSnapshot state, ServiceId id) =>
+    [
+        .. state.TasksOf(id).Values.Where(ShouldRun).Select(task => task.NodeId).OfType<NodeId>().Distinct()
+            .Select(state.Node).OfType<Node>().Take(2),
+    ];
+
+    private static bool ShouldRun(ServiceTask task) => task.Desired <= TaskState.Complete;
+}

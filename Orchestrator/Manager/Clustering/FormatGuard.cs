@@ -1,0 +1,32 @@
+using MessagePack;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Manager.Clustering;
+
+/// <summary>
+/// Rejects proposals above the cluster's format version ("level" in messages), which all managers can read, in case a
+/// caller did not check. An older manager would stop at such an entry, which could cause a loss of quorum.
+/// </summary>
+internal sealed class FormatGuard(StateStore store, IProposer proposer) : IProposer
+{
+    /// <exception cref="ProposalException">also when an older manager could not read the command</exception>
+    public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
+    {
+        var enabled = store.Current.Format;
+        if (enabled < Transaction.CurrentFormat && FormatOf(command) is var format && format > enabled)
+            throw new ProposalException(ProposalFailure.TooNew, $"this change requires cluster level {format}, but "
+                + $"the level stays {enabled} while a manager runs an older version of swarmnet: "
+                + "upgrade all managers first");
+        return proposer.ProposeAsync(command, ct);
+    }
+
+    public ValueTask ReadBarrierAsync(CancellationToken ct) => proposer.ReadBarrierAsync(ct);
+
+    /// <summary>Reads the first field of a serialized <see cref="Transaction"/>.</summary>
+    private static long FormatOf(ReadOnlyMemory<byte> command)
+    {
+        var reader = new MessagePackReader(command);
+        reader.ReadArrayHeader();
+        return reader.ReadInt64();
+    }
+}

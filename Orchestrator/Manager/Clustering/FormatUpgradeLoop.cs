@@ -1,0 +1,60 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Store;
+using Orchestrator.Manager.Leader;
+using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
+
+namespace Orchestrator.Manager.Clustering;
+
+/// <summary>Raises the cluster's format version once all managers are upgraded. Runs for one term.</summary>
+/// <param name="node">is the leader while the loop runs</param>
+/// <param name="proposer">valid only during that term; accepts every format</param>
+/// <param name="migrate">creates the transaction that migrates a state to a format</param>
+internal sealed partial class FormatUpgradeLoop(
+    RaftNode node, StateStore store, IProposer proposer, Func<StateSnapshot, int, Transaction> migrate, ILogger logger)
+{
+    /// <summary>The polling interval: connection changes raise no event.</summary>
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
+
+    public Task RunAsync(CancellationToken ct) =>
+        new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RaiseAsync, ct);
+
+    private async Task<NextStep> RaiseAsync(CancellationToken ct)
+    {
+        var state = store.Current;
+        if (state.Format >= node.Status.Format)
+            return new(); // this version supports no higher format
+        if (FormatUpgrade.Next(node.Status, state) is not { } format)
+            return new(Period);
+        if (!(await proposer.ProposeAsync(migrate(state, format), ct)).Accepted)
+            return NextStep.Retry;
+        LogRaised(format);
+        return new(Period);
+    }
+
+    [LoggerMessage(LogLevel.Information,
+        "All managers support level {Level}: the cluster now uses that level, and older versions of "
+        + "swarmnet can no longer be managers")]
+    private partial void LogRaised(int level);
+}
+
+/// <summary>
+/// Computes the highest <see cref="StateSnapshot.Format"/> that every manager can read. An unreachable manager may run
+/// any version, so it blocks the increase.
+/// </summary>
+internal static class FormatUpgrade
+{
+    /// <param name="status">the leader's view of the managers</param>
+    /// <returns>null if the format stays the same</returns>
+    public static int? Next(MemberStatus status, StateSnapshot state)
+    {
+        // Until the leader's node exists, the cluster's first transaction is pending, and it assumes the current state.
+        var exists = status.Membership.Find(status.Self) is { } self && state.Node(new NodeId(self.Node)) is not null;
+        var supported = status.Membership.Members.Where(member => member.Id != status.Self)
+            .Select(member => FormatOf(member, status)).Append(status.Format).Min();
+        return exists && supported > state.Format ? supported : null;
+    }
+
+    private static int FormatOf(Member member, MemberStatus status) =>
+        status.Peers.FirstOrDefault(peer => peer.Member.Id == member.Id && peer.IsReachable)?.Format ?? 0;
+}

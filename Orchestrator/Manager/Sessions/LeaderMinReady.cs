@@ -1,0 +1,48 @@
+using Orchestrator.Control.Gateway;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Manager.Sessions;
+
+/// <summary>
+/// Enforces the <see cref="Assignment.MinReady"/> period, without traffic, for agents before version 0.4. Their running
+/// task is stored as starting until it listens and stays unchanged that long, so the next leader can continue. Pure.
+/// </summary>
+internal static class LeaderMinReady
+{
+    public static bool AwaitsMinReady(ServiceTask? task) =>
+        task?.Status is { State: TaskState.Starting, MinReady: MinReadyKind.Leader };
+
+    /// <summary>Rebuilds the withheld report, which the agent does not repeat.</summary>
+    public static ReportedStatus ReportOf(ServiceTask task) => new(task.NodeId!.Value, new TaskStatusUpdate
+    {
+        TaskId = task.Id,
+        Status =
+            task.Status with { State = TaskState.Running, Message = "started", StoredMinReady = MinReadyKind.None },
+    });
+
+    /// <returns>the status to store</returns>
+    public static TaskStatus Apply(StateSnapshot state, ServiceTask task, TaskStatus reported, DateTimeOffset now)
+    {
+        var hasJustStarted = reported.State == TaskState.Running && task.Status.State < TaskState.Running;
+        if (!hasJustStarted)
+            return reported;
+        var isOldAgent =
+            state.Node(task.NodeId!.Value)?.Description.Abilities.HasFlag(AgentAbilities.DataSafety) == false;
+        if (!isOldAgent || MinReadyPeriods.Of(state, task) is not { Ticks: > 0 } period)
+            return reported;
+        // An agent cannot detect ports without the process id, so such a task is assumed to listen.
+        var listens = reported.Detected is { Listening.IsEmpty: false } || reported.Container is not { Pid: > 0 };
+        var since = task.Meta.UpdatedAt;
+        var isOver = AwaitsMinReady(task) && (now >= since + period || now < since);
+        var hasPassed = isOver && listens && reported.IsServing && reported.Detected == task.Status.Detected;
+        return hasPassed
+            ? reported
+            : reported with
+            {
+                State = TaskState.Starting,
+                Message = ReleasedTexts.LeaderMinReadyWait,
+                StoredMinReady = state.Format < Formats.Version05 ? MinReadyKind.None : MinReadyKind.Leader,
+            };
+    }
+}

@@ -1,0 +1,126 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Orchestrator.Control.Networks;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Transport;
+
+namespace Orchestrator.Manager.Sessions.Networks;
+
+/// <summary>Allocates addresses on attachable networks to standalone containers.</summary>
+internal sealed partial class StandaloneAddresses(DispatchingContext context, ILogger logger)
+{
+    private const int MaxAttempts = 20;
+    private const int MaxEndpointLength = 128;
+    private const int MaxNames = 256;
+
+    /// <summary>Allocates an address. A repeated request returns the same one, and may update the names.</summary>
+    /// <exception cref="RefusedException">with a message for the engine's user</exception>
+    public async Task<AssignedNetwork> AttachAsync(NodeId node, AttachRequest request, CancellationToken ct)
+    {
+        var endpoint = request.Endpoint;
+        if (endpoint.Length is 0 or > MaxEndpointLength || !endpoint.All(char.IsAsciiLetterOrDigit))
+            throw Refused(StatusCodes.Status400BadRequest, "the container's network endpoint ID is not valid");
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var state = context.Store.Current;
+            if (state.Node(node) is null)
+                throw Admission.Removed(node);
+            if (state.Network(request.Network) is not { } network)
+                throw Refused(StatusCodes.Status409Conflict, "this network was removed");
+            if (!network.Spec.Attachable)
+                throw Refused(
+                    StatusCodes.Status409Conflict,
+                    $"network {network.Spec.Name} is not attachable: only service tasks can use it");
+            if (state.Containers.GetValueOrDefault(endpoint) is { } known)
+            {
+                if (known.NodeId != node || known.Address.Network != network.Id)
+                    throw Refused(
+                        StatusCodes.Status409Conflict, $"endpoint {endpoint} already belongs to another container");
+                if (await TrySetNamesAsync(state, known, request.Names, ct))
+                    return Assigned(network, known.Address);
+                continue;
+            }
+            if (!request.Names.IsEmpty)
+                throw Refused(StatusCodes.Status409Conflict, "the container has left the network");
+            if (!FreeAddress.TryFind(state, network, endpoint, out var address))
+                throw Refused(
+                    StatusCodes.Status409Conflict, $"network {network.Spec.Name} has no address left: remove "
+                    + "containers or services from it, or use one with a larger subnet");
+            var container = new AttachedContainer
+            {
+                Endpoint = endpoint, Meta = ObjectMeta.New(context.Now), NodeId = node, Address = address,
+            };
+            if ((await context.Proposer.ProposeAsync(Transaction.Of(Change.Create(container)), ct)).Accepted)
+                return Assigned(network, address);
+        }
+        throw Busy();
+    }
+
+    public async Task DetachAsync(NodeId node, string endpoint, CancellationToken ct)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            if (context.Store.Current.Containers.GetValueOrDefault(endpoint) is not { } known
+                || known.NodeId != node
+                || (await context.Proposer.ProposeAsync(Transaction.Of(Change.Delete(known)), ct)).Accepted)
+                return;
+        }
+        throw Busy();
+    }
+
+    /// <summary>Releases the addresses of containers on nodes that were removed or have long been down.</summary>
+    public async Task ReleaseLostAsync(CancellationToken ct)
+    {
+        var lost = DeletionsOfLost(context.Store.Current, context.Now);
+        if (lost.IsEmpty)
+            return;
+        try
+        {
+            await context.Proposer.ProposeAsync(new Transaction { Changes = lost }, ct);
+            LogReleased(logger, lost.Length);
+        }
+        catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
+        {
+            LogReleaseFailed(logger, e.Message); // retried by the next liveness check
+        }
+    }
+
+    internal static ImmutableArray<Change> DeletionsOfLost(StateSnapshot state, DateTimeOffset now) =>
+    [
+        .. state.Containers.Values
+            .Where(container => state.Node(container.NodeId) is not { Status: var status }
+                || (status.State == NodeState.Down && status.Since + Defaults.OrphanAfter <= now))
+            .Select(Change.Delete),
+    ];
+
+    /// <returns>false when the container has changed meanwhile</returns>
+    private async Task<bool> TrySetNamesAsync(
+        StateSnapshot state, AttachedContainer container, ImmutableArray<string> names, CancellationToken ct)
+    {
+        if (names.IsEmpty || names.SequenceEqual(container.Names))
+            return true;
+        if (state.Format < Formats.Volumes)
+            throw Refused(StatusCodes.Status409Conflict, "a manager runs an older version of swarmnet: upgrade it");
+        if (names.Length > MaxNames || names.Any(string.IsNullOrEmpty))
+            throw Refused(StatusCodes.Status400BadRequest, $"a container may have up to {MaxNames} non-empty names");
+        var named = Change.Update(container with { Names = names });
+        return (await context.Proposer.ProposeAsync(Transaction.Of(named), ct)).Accepted;
+    }
+
+    private static AssignedNetwork Assigned(SwarmNetwork network, NetworkAddress address) => new()
+    {
+        Network = RouteTable.RowOf(network)!, Address = address.Address, Address6 = address.Address6,
+    };
+
+    private static RefusedException Refused(int status, string message) => new(status, message);
+
+    private static RefusedException Busy() =>
+        Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's networks keep changing: try again");
+
+    [LoggerMessage(LogLevel.Information, "Detached {Count} containers of lost nodes from their networks")]
+    private static partial void LogReleased(ILogger logger, int count);
+
+    [LoggerMessage(LogLevel.Warning, "Cannot release the addresses of containers on lost nodes yet: {Why}")]
+    private static partial void LogReleaseFailed(ILogger logger, string why);
+}

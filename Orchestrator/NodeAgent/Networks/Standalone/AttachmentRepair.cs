@@ -1,0 +1,90 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Networks.Standalone;
+
+/// <summary>
+/// Repairs what a restart of the engine or the host leaves behind: interfaces of endpoints that the engine has
+/// forgotten, and attached containers that it could not start without the network driver.
+/// </summary>
+internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks known)
+{
+    internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+
+    /// <summary>An interface exists shortly before the engine has stored its endpoint.</summary>
+    internal static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
+
+    internal static readonly TimeSpan Recheck = TimeSpan.FromSeconds(4);
+
+    private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), Interval, Jitter: 0);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Guests.AttachmentRepair");
+    private readonly Signal _wake = new(agent.Clock);
+
+    /// <summary>Interfaces without an endpoint in the engine, each with the timestamp of its first detection.</summary>
+    private Dictionary<string, long> _unknown = [];
+
+    private volatile bool _hasNetworks;
+
+    /// <summary>Call after a network update from the managers. Starts the repairs once a network exists.</summary>
+    public void OnNetworksChanged()
+    {
+        if (_hasNetworks || known.Current?.Networks.Values.Any(network => network.EngineDriver.Length == 0) != true)
+            return;
+        _hasNetworks = true;
+        _wake.Set();
+    }
+
+    public void EngineRecovered() => _wake.Set();
+
+    public async Task RunAsync(IEngineAttachments engine, CancellationToken ct)
+    {
+        while (!_hasNetworks)
+            await _wake.WaitAsync(ct);
+        var failures = 0;
+        while (true)
+        {
+            failures = await RepairAsync(engine, ct) ? 0 : failures + 1;
+            await _wake.WaitAsync(
+                failures > 0 ? Retry.Delay(failures, 0) : _unknown.Count > 0 ? Recheck : Interval, ct);
+        }
+    }
+
+    private async Task<bool> RepairAsync(IEngineAttachments engine, CancellationToken ct)
+    {
+        try
+        {
+            await RemoveUnknownAsync(engine, ct);
+            return known.Current?.Networks.Values.Any(network => network.Attachable) != true
+                || await engine.RestartFailedAsync(ct);
+        }
+        catch (Exception e) when (e is RuntimeException or NetworkException)
+        {
+            _unknown = [];
+            LogCheckFailed(e.Message);
+            return false;
+        }
+    }
+
+    /// <summary>An engine that exits while it creates or deletes an endpoint never completes the call.</summary>
+    private async Task RemoveUnknownAsync(IEngineAttachments engine, CancellationToken ct)
+    {
+        var now = agent.Clock.GetTimestamp();
+        var interfaces = await agent.Network.EndpointsAsync(ct);
+        var endpoints = interfaces.IsEmpty ? [] : await engine.EndpointsAsync(ct);
+        _unknown = interfaces.Where(prefix => !endpoints.Any(id => id.StartsWith(prefix, StringComparison.Ordinal)))
+            .ToDictionary(prefix => prefix, prefix => _unknown.GetValueOrDefault(prefix, agent.Clock.GetTimestamp()));
+        foreach (var (prefix, _) in _unknown.Where(entry => agent.Clock.GetElapsedTime(entry.Value, now) >= Grace))
+        {
+            await agent.Network.ReleaseAsync(new TaskId(prefix), ct);
+            LogRemoved(prefix);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "removed endpoint {Endpoint}, which the engine has lost")]
+    private partial void LogRemoved(string endpoint);
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "cannot check the engine's endpoints: {Error}")]
+    private partial void LogCheckFailed(string error);
+}

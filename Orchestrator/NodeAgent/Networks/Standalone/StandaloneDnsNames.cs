@@ -1,0 +1,108 @@
+using Microsoft.Extensions.Logging;
+using Orchestrator.Core.Logging;
+using Orchestrator.NodeAgent.Clustering;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Networks.Standalone;
+
+/// <summary>
+/// Reports the DNS names of standalone containers to the managers. A network driver does not receive them, so they are
+/// read from the engine once the container has started.
+/// </summary>
+internal sealed partial class StandaloneDnsNames(AgentContext agent, StandaloneAttacher attacher, KnownNetworks known)
+{
+    /// <summary>The interval for checking all containers, which finds those that were renamed.</summary>
+    internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+
+    /// <summary>Grows linearly while a container is starting, which usually takes less than a second.</summary>
+    internal static readonly TimeSpan RetryStep = TimeSpan.FromMilliseconds(40);
+
+    private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestNames");
+    private readonly Signal _changed = new(agent.Clock);
+    private volatile ImmutableSortedDictionary<string, RoutedTask>? _seen;
+
+    public void OnNetworksChanged()
+    {
+        if (!ReferenceEquals(known.Current?.Attached, _seen))
+            _changed.Set();
+    }
+
+    public async Task RunAsync(IEngineAttachments engine, CancellationToken ct)
+    {
+        var retries = 0;
+        long? checkedAll = null;
+        while (true)
+        {
+            var attached = known.Current?.Attached;
+            retries = ReferenceEquals(attached, _seen) ? retries + 1 : 1;
+            _seen = attached;
+            if (attached is null or { IsEmpty: true })
+            {
+                await _changed.WaitAsync(ct);
+                continue;
+            }
+            var all = checkedAll is not { } last || agent.Clock.GetElapsedTime(last) >= Interval;
+            var isDone = await ReportAsync(engine, [.. attached.Values.Where(row => all || row.Name.Length == 0)], ct);
+            if (isDone && all)
+                checkedAll = agent.Clock.GetTimestamp();
+            await _changed.WaitAsync(isDone || RetryStep * retries > Interval ? Interval : RetryStep * retries, ct);
+        }
+    }
+
+    /// <returns>false if the report must be retried</returns>
+    private async Task<bool> ReportAsync(IEngineAttachments engine, RoutedTask[] attached, CancellationToken ct)
+    {
+        if (attached.Length == 0)
+            return true;
+        try
+        {
+            var found = await engine.NamesAsync(attached.Select(container => container.Id.Value).ToHashSet(), ct);
+            var isDone = true;
+            foreach (var container in attached)
+            {
+                if (!found.TryGetValue(container.Id.Value, out var names))
+                    isDone &= await ReleaseIfRemovedAsync(container, ct);
+                else if (!names.SequenceEqual(container.Aliases.Prepend(container.Name)))
+                    isDone &= await TrySetNamesAsync(container, names, ct);
+            }
+            return isDone;
+        }
+        catch (Exception e) when (e is RuntimeException or NetworkException or JoinException)
+        {
+            LogCheckFailed(e.Message);
+            return false;
+        }
+    }
+
+    private async Task<bool> TrySetNamesAsync(RoutedTask container, ImmutableArray<string> names, CancellationToken ct)
+    {
+        try
+        {
+            await attacher.SetNamesAsync(container, names, ct);
+            return true;
+        }
+        catch (JoinException e)
+        {
+            LogNotRegistered(names[0], e.Message);
+            return e.Failure is not (JoinFailure.Unreachable or JoinFailure.Unavailable);
+        }
+    }
+
+    /// <summary>
+    /// After a reboot a name would resolve to the container's former address too. An endpoint without a name may still
+    /// be joining, and is left to <see cref="StandaloneAttacher"/>.
+    /// </summary>
+    private async Task<bool> ReleaseIfRemovedAsync(RoutedTask container, CancellationToken ct)
+    {
+        if (container.Name.Length == 0 || (await agent.Network.EndpointsAsync(ct)).Any(container.Id.Value.StartsWith))
+            return false;
+        await attacher.LeaveAsync(container.Id.Value, ct);
+        return true;
+    }
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "cannot check the names of attached containers: {Error}")]
+    private partial void LogCheckFailed(string error);
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "cannot register the DNS names of container {Name}: {Error}")]
+    private partial void LogNotRegistered(string name, string error);
+}

@@ -1,0 +1,36 @@
+using Orchestrator.NodeAgent.Sessions;
+
+namespace Orchestrator.NodeAgent.Networks.Standalone;
+
+/// <summary>The agent's loops for standalone containers that are attached to cluster networks.</summary>
+internal sealed class StandaloneLoops
+{
+    private readonly AgentContext _agent;
+    private readonly StandaloneAttacher _attacher;
+    private readonly AttachSocketServer _server;
+    private readonly StandaloneDnsNames _names;
+    private readonly AttachmentRepair _repair;
+
+    public StandaloneLoops(AgentContext agent, ManagerRoster roster, KnownNetworks known)
+    {
+        _agent = agent;
+        _attacher = new StandaloneAttacher(agent, roster, known);
+        _server = new AttachSocketServer(agent, _attacher, known);
+        _names = new StandaloneDnsNames(agent, _attacher, known);
+        _repair = new AttachmentRepair(agent, known);
+    }
+
+    public void OnNetworksChanged()
+    {
+        _server.OnNetworksChanged();
+        _names.OnNetworksChanged();
+        _repair.OnNetworksChanged();
+    }
+
+    public void EngineRecovered() => _repair.EngineRecovered();
+
+    /// <returns>the loops, which run until cancelled</returns>
+    public Task[] Start(CancellationToken ct) => _agent.Runtime.Attachments is { } engine
+        ? [_attacher.RunAsync(ct), _server.RunAsync(ct), _names.RunAsync(engine, ct), _repair.RunAsync(engine, ct)]
+        : [];
+}

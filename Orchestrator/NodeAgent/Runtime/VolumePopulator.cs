@@ -1,0 +1,155 @@
+using System.Security.Cryptography;
+using System.Text;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Archives;
+
+namespace Orchestrator.NodeAgent.Runtime;
+
+/// <summary>
+/// Populates a volume with the project files that a client has uploaded, but only while it holds nothing except an
+/// earlier upload. Files are never merged with data: a database does not survive a foreign file beside its own.
+/// </summary>
+/// <param name="directory">the volume's data directory</param>
+/// <param name="entries">ordered so that each follows its folder</param>
+internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntry> entries)
+{
+    /// <summary>The file that lists the digest of the last upload, then the fingerprints of its entries.</summary>
+    private const string RecordName = UploadNames.Record;
+
+    /// <summary>Replaces the digest while entries of two uploads may be present.</summary>
+    private const string Incomplete = "incomplete";
+
+    private const int MaxDepth = 64;
+    private const UnixFileMode RecordMode = (UnixFileMode)0b110_100_100;
+
+    private readonly string _digest = Hash(Encoding.UTF8.GetBytes(string.Concat(entries.Select(VersionOf))));
+
+    /// <summary>Entries that containers mount by subpath. Writes to a replaced or deleted one would be lost.</summary>
+    public IReadOnlyCollection<string> Mounted { get; init; } = [];
+
+    /// <summary>Completes an interrupted call. Other tasks may use the volume meanwhile.</summary>
+    /// <returns>false if the volume has data, or a task writes to a changed file or mounts a dropped entry</returns>
+    public bool Apply(uint user, uint group)
+    {
+        var record = ReadRecord();
+        if (record[0] == _digest)
+            return true;
+        if (FindUploaded(record) is not { } present)
+            return false;
+        var writer = new BundleWriter(directory, user, group);
+        // A running task may have an unchanged file open.
+        var outdated = present.ExceptBy(entries.Select(VersionOf), VersionOf).ToList();
+        if (!outdated.TrueForAll(entry => entry.Kind == BundleKind.Folder || writer.IsUntouched(entry)))
+            return false;
+        var dropped = outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse().ToList();
+        if (dropped.Exists(entry => Mounted.Contains(entry.Name)))
+            return false;
+        WriteRecord(writer, Incomplete, present.Concat(entries));
+        var isComplete = WriteChanges(writer, present, outdated, dropped);
+        if (isComplete)
+            WriteRecord(writer, _digest, entries);
+        return isComplete;
+    }
+
+    /// <returns>false if a running task prevented one of the changes</returns>
+    private bool WriteChanges(
+        BundleWriter writer, List<BundleEntry> present, List<BundleEntry> outdated, List<BundleEntry> dropped)
+    {
+        var isComplete = true;
+        foreach (var entry in dropped)
+            isComplete &= writer.TryDelete(entry);
+        var replaced = outdated.ToDictionary(KeyOf);
+        foreach (var entry in entries.ExceptBy(present.Select(VersionOf), VersionOf))
+        {
+            var old = replaced.GetValueOrDefault(KeyOf(entry));
+            if (entry.Kind == BundleKind.Folder)
+                writer.Write(entry);
+            else if (old is { Kind: BundleKind.Regular } && Mounted.Contains(old.Name))
+                isComplete &= writer.TryOverwrite(old, entry);
+            else
+                isComplete &= writer.TryReplace(old, entry);
+        }
+        return isComplete;
+    }
+
+    private static string KeyOf(BundleEntry entry) => $"{(int)entry.Kind}/{entry.Name}";
+
+    private static string VersionOf(BundleEntry entry) => $"{Fingerprint(entry)}{(int)entry.Mode}";
+
+    private string[] ReadRecord()
+    {
+        using var root = VolumeEntry.OpenRoot(directory);
+        using var file = root.Open(RecordName);
+        return file is { IsFile: true } && ReadContent(file) is { } content
+            ? Encoding.UTF8.GetString(content).Split('\n')
+            : [""];
+    }
+
+    private static void WriteRecord(BundleWriter writer, string digest, IEnumerable<BundleEntry> listed)
+    {
+        var lines = listed.Where(entry => entry.Name.Length > 0).Select(Fingerprint).Distinct().Prepend(digest);
+        writer.Write(new(RecordName, BundleKind.Regular, RecordMode, Encoding.UTF8.GetBytes(string.Join('\n', lines))));
+    }
+
+    /// <returns>the entries of the last upload; null if a task has added, changed or deleted a file</returns>
+    private List<BundleEntry>? FindUploaded(string[] record)
+    {
+        var known = record.Skip(1).ToHashSet(StringComparer.Ordinal);
+        var found = new List<BundleEntry>();
+        var (count, bytes) = (0, 0);
+        using var root = VolumeEntry.OpenRoot(directory);
+        foreach (var entry in Walk(root, "", depth: 0))
+        {
+            // A task can forge the record, so the record does not bound the work.
+            bytes += entry?.Content.Length ?? 0;
+            if (entry is null || ++count > 2 * FileBundle.MaxEntries || bytes > 2 * FileBundle.MaxBytes)
+                return null;
+            if (known.Contains(Fingerprint(entry)))
+                found.Add(entry);
+            else if (entry.Kind != BundleKind.Folder) // engines create folders as mount points
+                return null;
+        }
+        return record[0] == Incomplete || found.Count == known.Count ? found : null;
+    }
+
+    /// <returns>null for each entry that no upload can have</returns>
+    private static IEnumerable<BundleEntry?> Walk(VolumeEntry folder, string prefix, int depth)
+    {
+        foreach (var path in Directory.EnumerateFileSystemEntries(folder.HandlePath))
+        {
+            var name = prefix + Path.GetFileName(path);
+            if (name is RecordName or BundleWriter.StagingName)
+                continue;
+            using var child = folder.Open(Path.GetFileName(path));
+            if (child is { IsDirectory: true } && depth < MaxDepth)
+            {
+                yield return new(name, BundleKind.Folder, child.Mode, []);
+                foreach (var entry in Walk(child, name + "/", depth + 1))
+                    yield return entry;
+            }
+            else if (child is { IsFile: true } && ReadContent(child) is { } content)
+                yield return new(name, BundleKind.Regular, child.Mode, content);
+            else if (child is not null && new FileInfo(path).LinkTarget is { } target)
+                yield return new(name, BundleKind.Link, child.Mode, Encoding.UTF8.GetBytes(target));
+            else
+                yield return null;
+        }
+    }
+
+    /// <summary>Takes no lock, unlike <see cref="File.OpenRead"/>: a running task may use locks on the file.</summary>
+    private static byte[]? ReadContent(VolumeEntry file)
+    {
+        using var handle = FileCalls.OpenFile(file.HandlePath, followsLink: true);
+        var length = handle is null ? long.MaxValue : RandomAccess.GetLength(handle);
+        if (length > FileBundle.MaxBytes)
+            return null;
+        var content = new byte[length];
+        return RandomAccess.Read(handle!, content, 0) == length ? content : null;
+    }
+
+    /// <summary>Without mode and owner, which many images set when they start.</summary>
+    private static string Fingerprint(BundleEntry entry) =>
+        Hash([(byte)entry.Kind, .. Encoding.UTF8.GetBytes(entry.Name), 0, .. entry.Content]);
+
+    private static string Hash(ReadOnlySpan<byte> data) => Convert.ToHexStringLower(SHA256.HashData(data), 0, 16);
+}

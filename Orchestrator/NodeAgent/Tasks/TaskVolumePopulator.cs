@@ -1,0 +1,106 @@
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Primitives.Archives;
+using Orchestrator.NodeAgent.Runtime;
+using Orchestrator.NodeAgent.Runtime.Docker;
+using Orchestrator.NodeAgent.Secrets;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Populates a container's volumes with a client's uploaded files, on either runtime.</summary>
+internal sealed class TaskVolumePopulator(AgentContext agent)
+{
+    /// <summary>Enough to wait out a task that has a file open only briefly.</summary>
+    private const int Attempts = 3;
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    private readonly KeyedLock _volumes = new();
+
+    public Func<ImmutableArray<TaskRecord>> Tasks { get; set; } = static () => [];
+
+    /// <summary>Runs just before the start, when a predecessor that writes to the volume has stopped.</summary>
+    /// <param name="task">the assignment as it applies to this container</param>
+    /// <returns>a notice for the task; empty if all volumes have their uploads</returns>
+    public async Task<string> ApplyAsync(Assignment task, string nameInPod, CancellationToken ct)
+    {
+        if (!task.Template.Container.HasUploads())
+            return "";
+        var blocked = new SortedSet<string>(StringComparer.Ordinal);
+        var container = TaskIsolation.Apply(task, task.Template.Container);
+        var uploads = agent.Files.UploadsOf(task.TaskId, container, nameInPod);
+        foreach (var secret in uploads.Secrets)
+        {
+            if (container.VolumeFor(secret) is not { } mount)
+                continue;
+            using var volumeLock = await _volumes.EnterAsync(mount.Source, ct);
+            try
+            {
+                var populator = await CreatePopulatorAsync(task.TaskId, mount, uploads.EntriesOf(secret), ct);
+                if (!await TryApplyAsync(populator, secret, ct))
+                    blocked.Add(secret.UploadTarget());
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw new RuntimeException(RuntimeFailure.Rejected,
+                    $"cannot put the uploaded files into volume {EngineNames.DisplayName(mount.Source)}: {e.Message}",
+                    e);
+            }
+        }
+        return blocked.Count == 0
+            ? ""
+            : $"{UploadNames.NotApplied} to {string.Join(", ", blocked)}, because a task has written data there or "
+                + "has a file open or mounted";
+    }
+
+    private async Task<bool> TryApplyAsync(VolumePopulator populator, FileReference secret, CancellationToken ct)
+    {
+        var (user, group) = (TaskFileStore.ParseId(secret.User), TaskFileStore.ParseId(secret.Group));
+        for (var attempt = 1; !await Task.Run(() => populator.Apply(user, group), ct); attempt++)
+        {
+            if (attempt == Attempts)
+                return false;
+            await Task.Delay(RetryDelay, agent.Clock, ct);
+        }
+        return true;
+    }
+
+    /// <summary>Accepts any copy of the volume: the task's preparation has verified that it is current.</summary>
+    private async Task<VolumePopulator> CreatePopulatorAsync(
+        TaskId starting, Mount mount, List<BundleEntry> entries, CancellationToken ct)
+    {
+        var volume = new VolumeReference
+        {
+            Name = EngineNames.DisplayName(mount.Source), EngineName = mount.Source, Generation = long.MaxValue,
+        };
+        if (agent.Runtime is not IVolumeRuntime runtime || await runtime.LocateVolumeAsync(volume, ct) is not { } path)
+            throw new IOException("the volume does not exist");
+        var named = WithTargetNames(entries, mount);
+        var mounted = SubpathsInUse(mount.Source, starting);
+
+        // A container that is not a task may also have the volume's only file mounted.
+        if (named is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
+            mounted.Add(file.Name);
+        return new VolumePopulator(path, named) { Mounted = mounted };
+    }
+
+    /// <param name="volume">its name in the engine</param>
+    private HashSet<string> SubpathsInUse(string volume, TaskId starting) =>
+    [
+        .. from task in Tasks()
+           where task.Assignment.TaskId != starting && task.Status.State is TaskState.Starting or TaskState.Running
+           from mount in task.Assignment.Template.AllContainers().SelectMany(container => container.Mounts)
+           where SubpathMounts.IsSubpath(mount) && EngineNames.Of(task.Assignment.Namespace, mount.Source) == volume
+           select mount.Volume!.Subpath,
+    ];
+
+    /// <summary>A single file is named by the mount's subpath.</summary>
+    private static List<BundleEntry> WithTargetNames(List<BundleEntry> entries, Mount mount)
+    {
+        if (entries is not [{ Kind: BundleKind.Regular } file])
+            return entries;
+        var name = mount.Volume?.Subpath ?? "";
+        return FileBundle.IsRelative(name)
+            ? [file with { Name = name }]
+            : throw new IOException("a single file needs a mount with a subpath");
+    }
+}
