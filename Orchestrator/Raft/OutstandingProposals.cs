@@ -80,7 +80,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     }
 
     /// <summary>The leader rejected a forwarded command.</summary>
-    /// <param name="sequence">the ticket of the forward</param>
+    /// <param name="sequence">the proposal's sequence number</param>
     public void Reject(ulong sequence, ProposeResult reason)
     {
         if (!_all.TryGetValue(sequence, out var proposal))

@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Kubernetes;
 
 /// <summary>A Secret, ConfigMap or PersistentVolumeClaim that is in the cluster, but not in the manifests.</summary>
-/// <param name="Stack">the prefix of its names; null if it was applied, or created key by key</param>
+/// <param name="Stack">the stack that prefixes its names; null if it is from <c>apply</c>, or has no stack</param>
 public sealed record ExistingObject(string Namespace, string Kind, string Name, string? Stack)
 {
     /// <summary>The names of the Docker secrets or configs that hold its keys, one for each key.</summary>

@@ -46,7 +46,8 @@ public static class BrokenReferences
         foreach (var kind in Kinds)
             foreach (var target in SpecReferences.Of(old.Spec, kind).Intersect(SpecReferences.Of(dependent.Spec, kind)))
             {
-                var (was, now) = (new Link(before, old, kind, target), new Link(after, dependent, kind, target));
+                var was = new Link(before, old, kind, target);
+                var now = new Link(after, dependent, kind, target);
                 if (now.Problems().Except(was.Problems()).Concat(now.LossesSince(was)).FirstOrDefault() is { } reason)
                     yield return new(dependent, kind, now.Name, reason);
             }
@@ -56,7 +57,7 @@ public static class BrokenReferences
         ? ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest?.IsOpen == true
         : !InUse.IsScaledToZero(state, service);
 
-    /// <summary>One reference to a service, in one state.</summary>
+    /// <summary>A reference from the dependent to a target service (the server), resolved in one state.</summary>
     private sealed class Link(StateSnapshot state, Service dependent, ReferenceKind kind, string target)
     {
         private readonly AuthAddress? _address =

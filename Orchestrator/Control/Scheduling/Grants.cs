@@ -2,18 +2,14 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Chooses a task's generic resource units and dynamic host ports on a node.</summary>
+/// <summary>Allocates a node's generic resources (such as GPUs) and dynamic host ports to a task.</summary>
 internal static class Grants
 {
-    /// <summary>The start of Linux's ephemeral port range.</summary>
-    private const uint FirstEphemeral = 32_768;
+    /// <summary>Linux's ephemeral port range.</summary>
+    private const uint FirstEphemeral = 32_768, LastEphemeral = 60_999;
 
-    private const uint LastEphemeral = 60_999;
-
-    /// <summary>Sorted by end: the range that ends first chooses first, since the others have more options.</summary>
-    /// <param name="assignsPorts">
-    /// also chooses unspecified ports. The engine normally does, but not for tasks with their own addresses.
-    /// </param>
+    /// <summary>The host port ranges to pick from. Sorted by end, because later ranges have more options.</summary>
+    /// <param name="assignsPorts">also picks unspecified ports, as the engine does for tasks without networks</param>
     public static IEnumerable<PortConfig> RangesOf(EndpointSpec endpoint, bool assignsPorts) => endpoint.Ports
         .Where(port => port.Mode == PublishMode.Host)
         .Select(port => assignsPorts && port.Published == 0
@@ -35,7 +31,6 @@ internal static class Grants
         return isNamed ? free : TotalOf(kind, capacity) - usage.Generic.GetValueOrDefault(kind);
     }
 
-    /// <summary>The total amount of one kind, in use or not.</summary>
     public static long TotalOf(string kind, NodeResources capacity)
     {
         var (named, counted) = (0L, 0L);
@@ -51,9 +46,9 @@ internal static class Grants
         return named > 0 ? named : counted;
     }
 
-    /// <param name="skipped">the number of free ports to skip in each range, wrapping around</param>
-    /// <param name="shared">the tasks on the node that it will share</param>
-    /// <returns>null if the task needs no grant</returns>
+    /// <param name="skipped">free ports to skip in each range (wrapping), to avoid those that failed to bind</param>
+    /// <param name="shared">the tasks on the node whose network or volumes the task will share</param>
+    /// <returns>null if there is nothing to allocate</returns>
     public static TaskGrant? Choose(
         GroupNodes group, Node node, NodeUsage usage, int skipped, ImmutableArray<SharedTask> shared)
     {

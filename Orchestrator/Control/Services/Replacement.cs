@@ -2,7 +2,10 @@ using Orchestrator.Control.Nodes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Replaces tasks that have ended but are desired to run, and tasks that must leave their node.</summary>
+/// <summary>
+/// Replaces tasks that have ended but are desired to run, and tasks that must leave their node. A task needs no
+/// replacement if it has a successor: a new task that an update or a move has already created for its slot.
+/// </summary>
 internal static class Replacement
 {
     public static void Apply(TaskPlan plan, UpdateProgress progress)
@@ -21,7 +24,7 @@ internal static class Replacement
             }
             else if (progress.IsAbandonedTask(task))
             {
-                // The working template need not wait for the failed one's delay.
+                // The update has failed. The slot returns to the previous template, without the failed one's delay.
                 if (plan.TryStop(task, StopCause.Update))
                     CreateFor(plan, progress, task, Move(task, plan.Now) with { NotBefore = plan.Now });
             }
@@ -67,7 +70,7 @@ internal static class Replacement
                 slot, template, stopping[slot].FirstOrDefault() is { } former ? Move(former, plan.Now) : null);
     }
 
-    /// <summary>A replacement without a failure: adds no delay and keeps the failure history.</summary>
+    /// <summary>The record for a replacement without a failure: adds no delay and keeps the failure history.</summary>
     internal static RestartRecord Move(ServiceTask task, DateTimeOffset now) => new()
     {
         Replaces = task.Id,

@@ -9,8 +9,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// Removes the objects that a deployment prunes. Old tasks serve during an update, and after a failed one, and may call
-/// any of them. Pruning therefore waits until the deployment's services are ready. Pure.
+/// Removes the objects that a stack's files no longer have, like <c>docker stack deploy --prune</c>. Old tasks may call
+/// them during an update, or after a failed one, so pruning waits until the deployment's services are ready. Pure.
 /// </summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 public static class Pruning
@@ -108,7 +108,7 @@ public static class Pruning
         revision.Deployment!.Removals.Select(removal => StoredKinds.Of(removal.Table).Find(state, removal.Key))
             .OfType<IStoreObject>();
 
-    /// <summary>A removal would interrupt a migration or a restore.</summary>
+    /// <summary>A removal would interrupt a one-shot job, such as a database migration, or a volume restore.</summary>
     private static bool MustWait(StateSnapshot state, StackRevision revision)
     {
         var pruned = Remaining(state, revision).OfType<Service>().ToList();

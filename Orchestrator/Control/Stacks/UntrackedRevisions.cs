@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// Infers whether the newest revision has failed if it has no <see cref="Deployment"/>, because it was stored while a
-/// manager had version 0.4. Pure.
+/// Infers from its services whether a stack's newest revision has failed. This is needed for a revision without a
+/// <see cref="Deployment"/> (the record of its outcome), which was stored while a manager had version 0.4. Pure.
 /// </summary>
 internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<StackRevision> all)
 {
@@ -34,7 +34,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
             && tasks.Exists(task => task.Status.State >= TaskState.Starting && now - task.Meta.CreatedAt > StuckAfter);
     });
 
-    /// <summary>A service that the revision added to the stack has no update that could fail.</summary>
+    /// <summary>A newly added service has no update status, so its tasks show whether it has failed.</summary>
     private bool IsFailedAddition(StackRevision revision, RecordedService recorded)
     {
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus: null, Job: null } service)
@@ -46,6 +46,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
             && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
     }
 
+    /// <summary>The rollback of an update increments the service's revision, and clears its previous one.</summary>
     public bool WasRolledBack(RecordedService recorded) =>
         state.ServiceNamed(recorded.Spec.Name) is { PreviousRevision: null } service
         && service.Revision == recorded.Revision + 1;

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Store;
 /// <summary>Indexes services by feature, so that a controller need not scan all services after each change.</summary>
 public static class FeatureIndex
 {
-    /// <summary>The prefix of this index's entries ("claims"). Each ends in its owner's key: none conflict.</summary>
+    /// <summary>The prefix in the store's secondary index (Claims). Entries end in their owner's unique key.</summary>
     public const string Prefix = "feature/";
 
     private const string AllowList = Prefix + "allow-list/";
@@ -25,7 +25,7 @@ public static class FeatureIndex
 
     public static IEnumerable<Service> OneOffs(StateSnapshot state) => Find(state, state.Services, OneOff);
 
-    /// <summary>Any user can set the label, so it counts only within the source's namespace.</summary>
+    /// <summary>The <c>exec --new</c> services. Anyone can set their label, so other namespaces do not count.</summary>
     public static IEnumerable<Service> OneOffsOf(StateSnapshot state, ServiceId source) => OneOffs(state).Where(
         oneOff => oneOff.Spec.Labels[OneOffLabels.Source] == source.Value
             && oneOff.Namespace == state.Service(source)?.Namespace);

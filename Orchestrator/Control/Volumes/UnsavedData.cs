@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Data that tasks keep outside of their named volumes; see <see cref="ImageVolumes"/>. Pure.</summary>
+/// <summary>Warns about data in the anonymous volumes of an image, which the next task will not have. Pure.</summary>
 public static class UnsavedData
 {
     public static IEnumerable<string> WarningsOf(StateSnapshot state, ServiceTask task) =>

@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The changes that bring the cluster from its current state to the plan. Pure.</summary>
+/// <summary>The diff that deploys a stack (the plan). "Manifests" are Kubernetes files, not Compose files.</summary>
 internal sealed record StackSteps
 {
     /// <summary>The networks to create. Existing networks cannot be changed.</summary>
@@ -21,7 +21,7 @@ internal sealed record StackSteps
     /// <inheritdoc cref="Secrets"/>
     public ImmutableArray<ServiceStep> Services { get; init; } = [];
 
-    /// <inheritdoc cref="Secrets"/>
+    /// <summary>The service names, which correspond to Kubernetes Services. Includes the unchanged ones.</summary>
     public ImmutableArray<ServiceNameStep> Names { get; init; } = [];
 
     /// <summary>Only the backup policies that change.</summary>
@@ -126,7 +126,7 @@ internal sealed record StackSteps
             UndeclaredBackups = [],
         };
 
-        // A Compose stack may have had this name before "apply" existed.
+        // "apply" owns the stack "applied". An older Compose stack of that name must not prune its objects.
         bool IsInStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
             && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
@@ -139,7 +139,7 @@ internal sealed record StackSteps
         ];
     }
 
-    /// <summary>The pruned services whose data gets a new writer, as after a rename. They must stop first.</summary>
+    /// <summary>Pruned services whose volumes another one takes over, as after a rename. They stop first.</summary>
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
         var handover = new Core.Model.WriterHandover<ServiceSpecDto>(
@@ -173,8 +173,8 @@ internal sealed record StackSteps
         {
             (null, _) => FileStepKind.None,
             (_, null) => FileStepKind.Create,
-            ({ } wanted, { } old) when !hasData(old, wanted) || old.Spec.Templating?.Name != wanted.Templating?.Name =>
-                FileStepKind.Replace,
+            ({ } wanted, { } old) when !hasData(old, wanted)
+                || old.Spec.Templating?.Name != wanted.Templating?.Name => FileStepKind.Replace,
             // Another owner's object with the same content keeps its labels, so that it outlives the stack.
             ({ } wanted, { } old) => IsSame(wanted.Labels, old.Spec.Labels)
                 || StackNames.Of(wanted.Labels) != StackNames.Of(old.Spec.Labels)

@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
 /// Rebalances opted-in services after nodes join or return, a few tasks at a time, once the nodes are stable.
-/// For services with the usage strategy, it also moves tasks off nodes that stay overloaded ("hot").
+/// For services with the usage strategy, it also moves tasks off nodes that stay overloaded.
 /// </summary>
 public sealed class RebalancingController : IController
 {
@@ -13,7 +13,7 @@ public sealed class RebalancingController : IController
     /// <summary>Across all services.</summary>
     private const int MaxMovesInProgress = 5;
 
-    /// <summary>More than can start, so that noise in the order of hot nodes interrupts no observation.</summary>
+    /// <summary>The dry run's limit. Higher, so that a node is not missed when the ranking by load jitters.</summary>
     private const int ObservedMoves = 50;
 
     /// <summary>How long node states must be stable first, because nodes often return together.</summary>
@@ -28,7 +28,7 @@ public sealed class RebalancingController : IController
     /// <summary>Limits how often one slot restarts when its load keeps changing.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(5);
 
-    /// <summary>Since when each node has had a load-based move. In memory only: a new leader starts over.</summary>
+    /// <summary>Since when each dry run has moved a task off the node for its load. A new leader starts over.</summary>
     private Dictionary<NodeId, DateTimeOffset> _movableSince = [];
 
     /// <summary>Whether a service had opted in at the last decision. Otherwise no task matters.</summary>
@@ -59,7 +59,8 @@ public sealed class RebalancingController : IController
         Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
         if (byUsage.Length > 0)
             Observe(context, scope with { Services = byUsage, MaxMoves = ObservedMoves }, movableSince);
-        var sustained = _movableSince.Where(node => now - node.Value >= Sustained).Select(node => node.Key).ToHashSet();
+        var sustained = _movableSince.Where(node => now - node.Value >= Sustained)
+            .Select(node => node.Key).ToHashSet();
         var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
         foreach (var move in plan.Moves)
             _movableSince.Remove(move.From.Id);
@@ -71,8 +72,9 @@ public sealed class RebalancingController : IController
         return new(transactions, hasTemporaryObstacle ? now + StableTime : CooldownEnd(state, services, now));
     }
 
-    /// <summary>Plans moves without starting them, to record which nodes have a load-based move.</summary>
-    private void Observe(ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
+    /// <summary>A dry run, which records the nodes that a task would leave because of their load.</summary>
+    private void Observe(
+        ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
     {
         foreach (var move in Rebalancer.Plan(context.State, scope, context.Now, context.Usage).Moves)
             if (move.DependsOnLoad)

@@ -21,9 +21,7 @@ public sealed record SwarmNetwork : IStoreObject, INamespaced
     /// <summary>An address of the subnet that no task gets.</summary>
     [Key(5)] public string Gateway { get; init; } = "";
 
-    /// <summary>
-    /// Every overlay network has one, so that published ports work over IPv6; see <see cref="NetworkSpec.Ipv6"/>.
-    /// </summary>
+    /// <summary>Set for every overlay network, so that published ports work over IPv6.</summary>
     [Key(6)] public string Subnet6 { get; init; } = "";
 
     [Key(7)] public string Gateway6 { get; init; } = "";

@@ -93,10 +93,7 @@ public sealed record SessionSettings : ManagerMessage
     /// <summary>Null in a cluster whose CA was never rotated.</summary>
     [Key(5)] public TrustSettings? Trust { get; init; }
 
-    /// <summary>
-    /// The time between two of the agent's <see cref="UsageReport"/> messages. Zero from version 0.2 and earlier, which
-    /// can read neither those nor an <see cref="ActivationRequest"/>.
-    /// </summary>
+    /// <summary>Between usage reports. Zero up to version 0.2, which reads no usage or activation messages.</summary>
     [Key(6)] public TimeSpan UsagePeriod { get; init; }
 }
 
@@ -181,13 +178,13 @@ public sealed record Assignment
     /// <summary>Unlike most fields, it can change while the task runs.</summary>
     [Key(20)] public PortDetection PortDetection { get; init; }
 
-    /// <summary>The declared ports for domains and the mesh. A starting task is awaited on them.</summary>
+    /// <summary>The ports that the HTTP proxy routes to. A starting task must first listen on them.</summary>
     [Key(21)] public ImmutableArray<int> HttpPorts { get; init; } = [];
 
     /// <inheritdoc cref="NodeStatus.Address"/>
     [Key(22)] public string NodeAddress { get; init; } = "";
 
-    /// <summary>Changes while the task runs. The node resumes the task when it becomes null.</summary>
+    /// <summary>Set while the running task is to be suspended. The node resumes it when this becomes null.</summary>
     [Key(23)] public Suspension? Suspension { get; init; }
 
     /// <summary>Other nodes may still send connections to the task, so a new suspension must not begin yet.</summary>
@@ -209,8 +206,8 @@ public sealed record Assignment
     [Key(28)] public bool OffersPeerImages { get; init; }
 
     /// <summary>
-    /// A dump is to be loaded, so the task runs only once it listens on a port of its image. Database images
-    /// initialize with a temporary server that passes health checks, but listens only locally.
+    /// A database dump is to be loaded, so the task counts as running only once it listens on a port of its image.
+    /// Database images initialize with a temporary server that passes health checks, but listens only locally.
     /// </summary>
     [Key(29)] public bool MustListen { get; init; }
 

@@ -7,15 +7,15 @@ namespace Orchestrator.Manager.Api.Backups;
 internal sealed record RestorePreview(BackupRun Run, DateTimeOffset SnapshotTime);
 
 /// <summary>
-/// Previews restores, and stores nothing. The target node reads the repository, because the stored runs (backups and
-/// restores) would not show that it is lost, or that it has newer snapshots than a restored cluster state knows.
+/// Dry runs of volume restores. The target node lists the snapshots in the restic repository: the stored history of
+/// backups (<see cref="BackupRun"/>) would not show that the repository is lost, or has newer snapshots.
 /// </summary>
 internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot state)
 {
     /// <summary>Caches failures, so that an unreachable server times out only once for each node.</summary>
     private readonly Dictionary<(NodeId, BackupRepository), ResticResult> _failures = [];
 
-    /// <returns>the volume's own run first, and then those of the volumes that are restored with it</returns>
+    /// <returns>the volume's own restore first, and then those of the volumes that are restored with it</returns>
     /// <exception cref="ApiException">the caller may not request the restore</exception>
     /// <exception cref="StorageException">the restore would be refused, or would fail</exception>
     public async Task<RestorePreview[]> PreviewAsync(string volume, Node? target, CancellationToken ct)
@@ -24,7 +24,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
             ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
             throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");
-        run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" };
+        run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" }; // this phase only lists snapshots
         var plan = new StepPlan(state, run);
         foreach (var call in plan.Calls())
             call.Result = await ListAsync(node.Id, call, ct);

@@ -3,12 +3,12 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Matches the images in use with those that an engine lists or inspects. Pure.</summary>
+/// <summary>Finds out whether the cluster still needs an image that a Docker engine lists or inspects. Pure.</summary>
 internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
 {
     private const int ShortIdDigits = 12;
 
-    /// <summary>An image is kept for rollbacks only if it was pushed to the nodes: no registry has it.</summary>
+    /// <summary>A rollback needs a local image only if it was pushed to the nodes instead of a registry.</summary>
     private readonly ILookup<string, UsedImage> _byName = used
         .Where(use => !use.IsForRollback || PushedReference.IsPushed(use.Image))
         .ToLookup(use => PushedReference.InEngine(use.Image));
@@ -32,14 +32,15 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
     public UsedImage? BrokenByRemoving(string name, JsonNode image)
     {
         var (names, tags) = (ImageName.NamesOf(name), TagsOf(image));
-        if (tags.Length < 2 || !tags.Contains(names[^1]))
-            return UseOf(image);
-        var isLastOfRepository = tags.Count(tag => ImageName.NamesOf(tag)[0] == names[0]) == 1;
-        return image.Texts("RepoDigests").Where(one => isLastOfRepository && ImageName.NamesOf(one)[0] == names[0])
-            .Prepend(names[^1]).SelectMany(UsesOf).FirstOrDefault();
+        var (repository, reference) = (names[0], names[^1]);
+        if (tags.Length < 2 || !tags.Contains(reference))
+            return UseOf(image); // the whole image would be removed
+        var isLastOfRepository = tags.Count(tag => ImageName.NamesOf(tag)[0] == repository) == 1;
+        return image.Texts("RepoDigests").Where(one => isLastOfRepository && ImageName.NamesOf(one)[0] == repository)
+            .Prepend(reference).SelectMany(UsesOf).FirstOrDefault();
     }
 
-    /// <summary>An image that a node has copied from a peer has a private tag, which is matched separately.</summary>
+    /// <summary>An image copied from another node has a generated tag, which is matched by the digest in it.</summary>
     private IEnumerable<UsedImage> UsesOf(string name) => _byName.Contains(name) || PrivateImages.OwnerOf(name) is null
         ? _byName[name]
         : _byName.Where(uses => PeerImage.IsCopy(name, uses.Key)).SelectMany(uses => uses);

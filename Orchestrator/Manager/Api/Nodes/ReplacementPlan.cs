@@ -6,12 +6,12 @@ using Orchestrator.Manager.Api.Backups;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
-/// Previews the restore of a dead node's <see cref="LostVolumes"/> on each candidate node, for one request. A group of
-/// volumes that share a task is restored to one node, or skipped as a whole. A row is one volume of the plan.
+/// The dry run of <c>node replace</c>: finds a node on which each of a dead node's volumes can be restored. Volumes
+/// that share a task form a group, which is restored to one node or skipped. A row's Reason says why it is skipped.
 /// </summary>
 internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot state, DeadNode dead)
 {
-    /// <summary>A node may lack restic, or access to the repository.</summary>
+    /// <summary>Several nodes are tried, because one may lack restic, or access to the repository.</summary>
     private const int MaxTargets = 5;
 
     private readonly LostVolumes _lost = new(state, manager.Namespace, dead.Id);
@@ -55,7 +55,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         var targets = new RestoreTargets(state, manager.Namespace, group[0].DisplayName)
             .Candidates(node => _planned.Count(row => row.TargetId == node.Value));
         List<LostVolumeDto>? failed = null;
-        // Without a candidate, the request explains why no node can take the volume.
+        // Without a candidate, the preview runs with a null target, and its error explains why no node fits.
         foreach (var target in targets.Take(MaxTargets).DefaultIfEmpty())
         {
             var rows = await PreviewOnAsync(group, target, ct);
@@ -70,7 +70,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         var rows = group.ConvertAll(copy => RowOf(copy, group));
         List<string> warnings = [];
-        // The filter is lazy: a restore includes the volumes that were saved together with it, which are then skipped.
+        // The filter is lazy: one restore also covers the volumes saved with it, which FillRow marks as Included.
         foreach (var row in rows.Where(row => !row.Included))
             try
             {

@@ -72,7 +72,7 @@ internal static class ServiceWrites
             .AddRange(HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt)).AddRange(more);
     }
 
-    /// <summary>Rejects features that an older manager in the cluster does not support.</summary>
+    /// <summary>Rejects features that need a newer state format (cluster version) than all managers support.</summary>
     private static void RequireFormat(ManagerContext manager, ServiceSpec spec)
     {
         if (PodFeatures.FirstOf(spec.Template) is { } feature)
@@ -96,13 +96,14 @@ internal static class ServiceWrites
     }
 
     /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
-    /// <param name="more">changes to append to the transaction</param>
+    /// <param name="more">preconditions on the domains' secrets, and the changes that grow full networks</param>
     private static Service Allocate(
         StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> more)
     {
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
         service = PullCredentials.WithCopy(state, service);
+        // A conflict over a route is a 409 that names the route's owner. Every other failure is a 400.
         if (!ServiceClaims.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
             throw RouteAdmission.Check(state, service) is { IsConflict: true } route && route.Message == problem
                 ? new(409, problem, ErrorCodes.InUse) { ConflictsWith = route.Owner is { } name ? [name] : null }
@@ -122,7 +123,7 @@ internal static class ServiceWrites
                 throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");
     }
 
-    /// <remarks>The UDP data port is an invalid value, not a conflict: released clients exit with 1 for it.</remarks>
+    /// <remarks>A clash with the overlay's UDP port is no conflict: released clients exit with 1 for it.</remarks>
     private static ApiException AllocationError(string problem, PortConflict? conflict) =>
         conflict is { IsDataPort: false } && conflict.Message == problem
             ? new(400, problem, ErrorCodes.InUse) { ConflictsWith = conflict.Owner is { } name ? [name] : null }
@@ -134,12 +135,18 @@ internal static class ServiceWrites
         CancellationToken ct, bool isDeployment = false)
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
-        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
-        RequireFormat(manager, JobSchedule.WithCronSemantics(spec, stored));
+        CheckUpdate(manager, spec, stored);
         return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec, isDeployment) with
         {
             RegistryAuth = authOf(old),
         }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
+    }
+
+    private static void CheckUpdate(ManagerContext manager, ServiceSpec spec, ServiceSpec stored)
+    {
+        // An empty name keeps the stored one, so a placeholder is validated instead.
+        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
+        RequireFormat(manager, JobSchedule.WithCronSemantics(spec, stored));
     }
 
     /// <summary>An automated update, such as from a deploy webhook.</summary>
@@ -173,12 +180,11 @@ internal static class ServiceWrites
     public static (StateSnapshot State, Service Service) PlanUpdate(
         ManagerContext manager, Service old, ServiceSpec spec, bool isDeployment = false)
     {
-        SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
-        RequireFormat(manager, JobSchedule.WithCronSemantics(spec, old.Spec));
+        CheckUpdate(manager, spec, old.Spec);
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
-        var state = manager.State;
+        var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var changes = UpdateChanges(
-            state, old, Changed(state, old, spec, isDeployment), UpdateState.Updating, "", manager.Time.GetUtcNow());
+            state, old, Changed(state, old, spec, isDeployment), UpdateState.Updating, "", now);
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
@@ -307,7 +313,7 @@ internal static class ServiceWrites
                 throw ApiException.OutOfSequence();
             var next = change(state, old);
             var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
-            // Lets a running migration finish first. A deployment does that itself, and a forced update may stop it.
+            // The update waits for a running migration job, unless it is forced. A stack deployment adds its own wait.
             var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
             return awaitsJob ? OneShots.Protect(state, old, [.. changes]) : changes;

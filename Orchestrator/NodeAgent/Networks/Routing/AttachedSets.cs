@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The router's nftables sets for task interfaces, parsed from <c>nft -j list</c>.</summary>
+/// <summary>The nftables entries that attach task interfaces to their networks, read from <c>nft -j list</c>.</summary>
 internal sealed class AttachedSets
 {
     internal const string From = "from";
@@ -12,7 +12,7 @@ internal sealed class AttachedSets
     private readonly Dictionary<string, string> _chains = new(StringComparer.Ordinal);
     private readonly HashSet<OwnAddress> _own = [];
 
-    /// <summary>A map of interfaces to the chains of their networks, and the sets of their addresses.</summary>
+    /// <summary>"from" maps an interface to its network's chain; "own" sets list its valid source addresses.</summary>
     internal static ImmutableArray<string> Names { get; } = [From, "own4", "own6"];
 
     /// <param name="listings">one for each of <see cref="Names"/></param>
@@ -31,10 +31,8 @@ internal sealed class AttachedSets
         return sets;
     }
 
-    /// <summary>
-    /// An idempotent transaction that removes the elements of deleted interfaces, and adds missing elements.
-    /// </summary>
-    /// <param name="links">aliases of the existing interfaces, by name</param>
+    /// <summary>An idempotent nft script that removes deleted interfaces' elements, and adds missing ones.</summary>
+    /// <param name="links">the existing interfaces by name, each with the alias that encodes its attachment</param>
     internal string Changes(IReadOnlyDictionary<string, string> links)
     {
         var text = new StringBuilder();

@@ -5,9 +5,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// Assigns addresses to the veth pair between the host (<c>sn0</c>) and its router namespace (<c>up0</c>). Users'
-/// firewall rules may name the default range, so the fallback is used only if the host routes or blocks the default.
-/// The fallback then stays for the lifetime of the router, which accepts both.
+/// Assigns addresses to the veth pair between the host (<c>sn0</c>) and the router (<c>up0</c>), the network namespace
+/// of the overlay networks. Users' firewall rules may name the default address range, so the fallback range is used
+/// only if the host routes or blocks the default. It then stays for the lifetime of the router, which accepts both.
 /// </summary>
 /// <param name="router">path of the router's namespace</param>
 internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings settings, string router)
@@ -17,8 +17,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     private const int ShortestPrefix6 = 32;
 
     private const int DiscardPort = 9;
-    private const int SocketLevel = 1;
-    private const int BindToDevice = 25;
+    private const int SocketLevel = 1, BindToDevice = 25; // SOL_SOCKET, SO_BINDTODEVICE
 
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
@@ -32,8 +31,8 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     internal UplinkRange Range6 { get; private set; } = UplinkRange.Default6;
 
     /// <summary>
-    /// Whether <see cref="ApplyAsync"/> has nothing to do unless routes change. Neither the end of a connection nor a
-    /// rule of iptables-legacy causes a notification.
+    /// Whether <see cref="ApplyAsync"/> has nothing to do unless routes change. Otherwise the caller must poll: the
+    /// kernel reports neither the end of a draining connection nor a change of iptables-legacy rules.
     /// </summary>
     internal bool IsConverged() => !_hasFormerRange && !IsBlocked(Range4);
 

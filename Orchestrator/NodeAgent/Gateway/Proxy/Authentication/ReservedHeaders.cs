@@ -2,10 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
-/// <summary>
-/// The headers that no client may send to a service, not even on its public paths or through a trusted proxy: a task
-/// cannot verify their origin.
-/// </summary>
+/// <summary>Headers whose origin a task cannot verify. Removed even on public paths, or from a trusted proxy.</summary>
 internal sealed class ReservedHeaders
 {
     /// <summary>Some frameworks prefer these to the request's own path.</summary>

@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
-/// <param name="Scopes">if not null, it supplies the <paramref name="Rules"/> for each request</param>
+/// <param name="Scopes">rules by path prefix; if not null, they replace <paramref name="Rules"/></param>
 internal sealed record GatewayRoute(HttpRoute Spec, Upstream Upstream, RouteRules Rules, ScopeTable? Scopes)
 {
     public GatewayPolicy Policy => Rules.Policy;
