@@ -17,7 +17,6 @@ internal sealed class LeadershipTracker
             Current = new Leadership(applied.Term);
     }
 
-    /// <summary>Ends the leadership if the core is no longer the leader of that term.</summary>
     public void Check(RaftCore core)
     {
         if (Current is not { } current || (core.Role == RaftRole.Leader && core.Term == current.Term))

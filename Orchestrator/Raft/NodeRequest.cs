@@ -25,7 +25,6 @@ internal abstract class NodeRequest(CancellationToken ct)
     /// <param name="propose">proposes the change, on the loop; may throw <see cref="MembershipException"/></param>
     internal sealed class Change(Func<RaftCore, LogPosition> propose, CancellationToken ct) : NodeRequest(ct)
     {
-        /// <returns>the entry's log position</returns>
         public LogPosition Propose(RaftCore core) => propose(core);
     }
 

@@ -8,7 +8,6 @@ public static class NetworkSyntax
     private const string Example = "write it like my_net, or name=my_net,alias=web";
 
     /// <summary><c>my_net</c>, or <c>name=my_net,alias=web,driver-opt=key=value</c>.</summary>
-    /// <exception cref="FormatException">the text is invalid</exception>
     public static NetworkAttachmentDto ParseAttachment(string text)
     {
         if (!text.Contains('=', StringComparison.Ordinal))

@@ -61,27 +61,25 @@ public sealed record RouteDto
     public IReadOnlyList<string>? Warnings { get; set; }
 }
 
-/// <summary>Addresses are in CIDR notation.</summary>
+/// <summary>Addresses are in CIDR notation. In an update, null keeps the current value of a list or port.</summary>
 public sealed record GatewaySettingsDto
 {
     /// <summary>An update must send the version that it read; 0 before the first update.</summary>
     public ObjectVersionDto Version { get; set; } = new();
 
-    /// <summary>Proxies whose forwarding headers identify the client. Null in an update keeps the list.</summary>
+    /// <summary>Proxies whose forwarding headers identify the client.</summary>
     public IReadOnlyList<string>? TrustedProxies { get; set; }
 
-    /// <summary>Peers that may send a PROXY protocol header. Null in an update keeps the list.</summary>
+    /// <summary>Peers that may send a PROXY protocol header.</summary>
     public IReadOnlyList<string>? ProxyProtocolPeers { get; set; }
 
-    /// <summary>Null in an update keeps the port.</summary>
     [JsonPropertyName("HTTPPort")]
     public uint? HttpPort { get; set; }
 
-    /// <summary>Null in an update keeps the port.</summary>
     [JsonPropertyName("HTTPSPort")]
     public uint? HttpsPort { get; set; }
 
-    /// <summary>Only nodes that meet all of them serve domains. Null in an update keeps the list.</summary>
+    /// <summary>Only nodes that meet all of them serve domains.</summary>
     public IReadOnlyList<string>? Constraints { get; set; }
 
     /// <summary>The hostnames of the nodes that meet the constraints. An update ignores it.</summary>

@@ -14,7 +14,7 @@ public sealed record HostNeed(string Kind, string Setting)
     public Permission Permission => new(Verb.Use, Kind);
 }
 
-/// <summary>Maps a spec to the host permissions that it needs. Pure. Unknown drivers and options need one.</summary>
+/// <summary>Lists a spec's host access, as Pod Security admission does. Unknown drivers and options count.</summary>
 public static class HostNeeds
 {
     public const string Mount = "host-mount";
@@ -167,7 +167,7 @@ public static class HostNeeds
         return ports.Select(port => OfPort(port, reserved)).OfType<HostNeed>();
     }
 
-    /// <summary>The gateway takes two ports of its nodes, and gets a certificate for each host.</summary>
+    /// <summary>A domain makes the gateway (ingress proxy) take two host ports, and obtain its certificate.</summary>
     private static IEnumerable<HostNeed> OfDomains(ServiceSpec spec, StateSnapshot state, int? apiPort)
     {
         if (!GatewayOptions.Domains.IsSet(spec))

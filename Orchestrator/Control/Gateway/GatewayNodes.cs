@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>The nodes that serve domains. Pure.</summary>
+/// <summary>The nodes on which the gateway (the ingress proxy) serves domains, chosen by constraints. Pure.</summary>
 public static class GatewayNodes
 {
     public static bool Includes(this GatewayPlacement gateway, Node node) =>
@@ -13,11 +13,11 @@ public static class GatewayNodes
     public static bool IsSupportedBy(this GatewayPlacement gateway, Node node) =>
         gateway.IsDefault || node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
 
-    /// <summary>Whether a task or a standalone container publishes the TCP port on that node. It keeps it.</summary>
+    /// <summary>Whether a task or standalone container publishes the TCP port there. It keeps the port.</summary>
     public static bool IsPublished(StateSnapshot state, Node node, uint port) =>
         !state.Unscoped.UsageOf(node.Id).IsFree(new HostPort(PortProtocol.Tcp, port));
 
-    /// <returns>why the node cannot get this spec, with which it would join or leave the gateway; or null</returns>
+    /// <returns>why the node must not join or leave the gateway by this update; null if it may</returns>
     public static string? ChangeProblem(StateSnapshot state, Node node, Node next)
     {
         var gateway = GatewayPorts.PlacementOf(state);

@@ -6,15 +6,14 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Images;
 
-/// <summary>Chooses the registry credentials of a service. Pure.</summary>
+/// <summary>Chooses a service's registry login: from --with-registry-auth, or else imagePullSecrets. Pure.</summary>
 public static class PullCredentials
 {
     /// <summary>Pull secrets are parsed for each task that is assigned.</summary>
     private const int MaxSecretBytes = 64 * 1024;
     private const int MaxSecrets = 16;
 
-    /// <summary>The stored credentials, or else those in the current version of a pull secret.</summary>
-    /// <returns>the header for one of the images; empty if there is none</returns>
+    /// <returns>the X-Registry-Auth header for one of the images; empty if there is none</returns>
     public static string For(StateSnapshot state, Service service, params IEnumerable<string> images)
     {
         var stored = service.RegistryAuth.Length == 0 || IsCopy(service.RegistryAuth)
@@ -23,13 +22,13 @@ public static class PullCredentials
         var names = SpecReferences.Of(service.Spec, ReferenceKind.PullSecret);
         if (stored is not ("" or RegistryCredentials.None) || !names.Any())
             return stored;
-        var secrets = names.Take(MaxSecrets).Select(state.In(service.Namespace).SecretNamed)
+        var secrets = names.Take(MaxSecrets).Select(state.In(service.Namespace).SecretNamed) // the current versions
             .OfType<Secret>().Where(secret => secret.Data.Length <= MaxSecretBytes).ToArray();
         return images.SelectMany(image => secrets.Select(secret => Find(secret, image)))
             .FirstOrDefault(found => found is not null)?.ToHeader() ?? stored;
     }
 
-    /// <summary>While version 0.3 may lead, a service also stores the credentials of its pull secret.</summary>
+    /// <summary>Copies the pull secret's login into the service while version 0.3, which needs it, may lead.</summary>
     public static Service WithCopy(StateSnapshot state, Service service)
     {
         if (IsCopy(service.RegistryAuth))

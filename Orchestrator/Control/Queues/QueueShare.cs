@@ -1,14 +1,15 @@
 namespace Orchestrator.Control.Queues;
 
-/// <summary>One namespace's part of the cluster, including what the current decision has admitted.</summary>
-/// <remarks>
-/// A level is a share of the cluster divided by the weight. Each is computed by one division of whole numbers, so equal
-/// fractions compare as equal.
-/// </remarks>
+/// <summary>
+/// A namespace's queue under weighted dominant resource fairness, as in Kueue, including the tasks admitted in this
+/// scheduling pass. Its level in a resource is its weighted share: amount / (capacity × weight). That is one division
+/// of whole numbers, so equal fractions compare as equal. A queue above its guaranteed amount is borrowing.
+/// </summary>
 /// <param name="ns">the namespace in its stored form</param>
 internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDictionary<string, long> capacity)
 {
     private readonly Dictionary<string, double> _allocated = new(StringComparer.Ordinal);
+    /// <summary>The allocation without tasks that are stopping or evicted.</summary>
     private readonly Dictionary<string, double> _staying = new(StringComparer.Ordinal);
     private readonly Dictionary<string, double> _guaranteed = new(StringComparer.Ordinal);
 
@@ -18,7 +19,7 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
 
     public int Weight => settings.Weight ?? QueueSettings.DefaultWeight;
 
-    /// <summary>The level of the dominant resource.</summary>
+    /// <summary>The dominant share: the highest level of any resource.</summary>
     public double Level { get; private set; }
 
     /// <summary>It holds resources, or has a waiting task that reserves some.</summary>
@@ -92,7 +93,6 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
         return remaining >= Guaranteed(resource) && LevelOf(resource, remaining) >= level;
     }
 
-    /// <summary>The level without tasks that are stopping or evicted.</summary>
     public double StayingLevel() => _staying.Select(pair => LevelOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
 
     private double LevelOf(string resource, double amount) =>

@@ -4,10 +4,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.ServiceNames;
 
-/// <summary>Allocates the virtual addresses of service names. Pure.</summary>
+/// <summary>Allocates the virtual IP of a service name, like the ClusterIP of a Kubernetes Service. Pure.</summary>
 public static class ServiceNameAddresses
 {
-    /// <param name="growth">see <see cref="ServiceClaims.TryAllocateGrowing"/></param>
+    /// <param name="growth">adds a subnet if the network is full; must come last in the transaction</param>
     public static bool TryFind(
         StateSnapshot state, SwarmNetwork network, string owner, [NotNullWhen(true)] out NetworkAddress? address,
         out ImmutableArray<Change> growth)

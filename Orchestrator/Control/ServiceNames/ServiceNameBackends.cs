@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.ServiceNames;
 
-/// <summary>Finds the backend services of a service name, which is an extra DNS name on a network. Pure.</summary>
+/// <summary>Finds the backends of a service name: a DNS name for some services, like a Kubernetes Service.</summary>
 public static class ServiceNameBackends
 {
     /// <summary>The listed services that exist and are on the name's network.</summary>

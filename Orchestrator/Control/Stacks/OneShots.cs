@@ -6,15 +6,14 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// Keeps a deployment from interrupting a one-shot service that an earlier deployment has started. A one-shot runs to
-/// completion, such as a database migration. Pure.
+/// Keeps a deployment from interrupting a one-shot that an earlier deployment has started. A one-shot is a service that
+/// runs once to completion, like a Kubernetes Job: an unscheduled job, or a migration. Pure.
 /// </summary>
 public static class OneShots
 {
     /// <summary>The end of a task triggers no reconciliation of the services that wait for it.</summary>
     public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A job without a schedule, or a service whose completion another one awaits.</summary>
     public static bool Includes(StateSnapshot state, Service service) =>
         IsUnscheduledJob(service.Spec) || IsMigration(state, service);
 
@@ -22,21 +21,25 @@ public static class OneShots
     public static bool RunsToCompletion(ServiceSpec spec) =>
         spec.Mode.IsJob || spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure;
 
-    /// <summary>A hook, or a service whose completion others await. It probably changes the database.</summary>
+    /// <summary>A Helm hook, or a service whose completion others await. It probably changes the database.</summary>
     public static bool IsMigration(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
         if (ServiceOptions.Schedule.IsSet(spec))
             return false;
         // A rollback removes the dependency on an unfinished migration, so the dependents' old revisions count too.
-        var ends = RunsToCompletion(spec);
-        return spec.Labels.ContainsKey(WorkloadLabels.Hook)
-            || state.Claims.StartingWith(Claim.OnAwaited(service.Namespace, spec.Name))
-                .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
-                    ?? (ends ? state.Revisions.GetValueOrDefault(claim.Value)?.Spec : null))
-                .OfType<ServiceSpec>().SelectMany(other => ServiceOptions.DependsOn.Of(other))
-                .Any(after => after.Condition == StartCondition.Completed
-                    && after.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase));
+        var countsRevisions = RunsToCompletion(spec);
+        return spec.Labels.ContainsKey(WorkloadLabels.Hook) || Dependents()
+            .SelectMany(dependent => ServiceOptions.DependsOn.Of(dependent))
+            .Any(dependency => dependency.Condition == StartCondition.Completed
+                && dependency.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase));
+
+        // Claims are the store's reverse index: these give the IDs of services and revisions that depend on this one.
+        IEnumerable<ServiceSpec> Dependents() => state.Claims
+            .StartingWith(Claim.OnAwaited(service.Namespace, spec.Name))
+            .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
+                ?? (countsRevisions ? state.Revisions.GetValueOrDefault(claim.Value)?.Spec : null))
+            .OfType<ServiceSpec>();
     }
 
     /// <summary>The tasks of the stack's one-shot services that run, or may start at any moment.</summary>
@@ -71,15 +74,14 @@ public static class OneShots
         return $"{spec.Name}, which is still running. {advice} {spec.Name}{Namespaces.Flag(spec.Namespace)}";
     }
 
-    /// <summary>Makes the services that a deployment has changed wait for the one-shots that were running.</summary>
-    /// <param name="before">the view of the stack's namespace</param>
-    /// <param name="after">that view with the deployment's changes</param>
+    /// <summary>Makes each changed service wait for its own running one-shot tasks, and for migrations.</summary>
+    /// <param name="before">the stack's namespace; <paramref name="after"/> adds the deployment's changes</param>
     public static IEnumerable<Change> Protect(StateSnapshot before, StateSnapshot after, string stack)
     {
         var oneShots = new StackObjects(before, stack).Services.Where(service => Includes(before, service)).ToList();
         var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
         var running = tasks.FindAll(task => MayRun(before, task));
-        // Preconditions: the leader may start one of these tasks before the deployment is committed.
+        // Fails the transaction if the leader starts one of the idle tasks before the deployment is committed.
         foreach (var idle in tasks.Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
             .Except(running))
             yield return Change.Require(idle);

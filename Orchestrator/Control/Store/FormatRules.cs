@@ -27,7 +27,8 @@ public static class FormatRules
     public static Node ToStore(Node node, int format) =>
         format < Formats.Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
 
-    // Each rule below tests the newest format first. A format is named after a feature or version that introduced it.
+    // Each rule tests the newest format first. Formats are numbers, named after a release or its main feature:
+    // Teams brought users and namespaces, Usage autoscaling and queues, and DataSafety is version 0.4.
 
     internal static int OfCluster(Cluster cluster) => cluster switch
     {

@@ -31,6 +31,5 @@ public sealed class AccessToken
     /// <summary>The secret has 129 random bits, so the digest cannot be brute-forced.</summary>
     public byte[] Digest() => SHA256.HashData(Encoding.ASCII.GetBytes(_secret));
 
-    /// <summary>Compares the secret's digest with a stored one in constant time.</summary>
     public bool Matches(ReadOnlyMemory<byte> digest) => CryptographicOperations.FixedTimeEquals(Digest(), digest.Span);
 }

@@ -22,14 +22,16 @@ internal static class FormatMigration
         }
         if (Reaches(Formats.Volumes))
         {
-            // Tasks of earlier versions left their volumes when a node was lost, and users may rely on that.
+            // Earlier versions rescheduled a lost node's tasks without their volumes, and users may rely on that.
             var labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "true")
                 .SetItems(cluster.Spec.Labels);
             cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
             changes.AddRange(VolumeAdoption.Of(state, now));
         }
+        // Existing services keep running without the privileged, devices and pid keys, which 0.1 and 0.2 ignored.
         if (Reaches(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } until)
             cluster = cluster with { HostAccessIgnoredUntil = until };
+        // Version 0.3 also requested the OIDC scope offline_access. The field that keeps this needs Version05.
         if (Reaches(Formats.DataSafety) && target >= Formats.Version05)
             changes.AddRange(
                 from provider in state.All(StoredKinds.IdentityProviders).Values

@@ -7,7 +7,7 @@ namespace Orchestrator.Executable.Composition;
 
 /// <summary>On every manager: applies changes of the cluster's unlock key and CA to this host's disk.</summary>
 /// <remarks>Create it before the Raft loop runs, while the store holds only the snapshot.</remarks>
-/// <param name="seal">autolock on this host: it encrypts the log key, which in turn encrypts the Raft log</param>
+/// <param name="seal">Swarm's autolock on this host: it encrypts the log key, which encrypts the Raft log</param>
 internal sealed partial class KeyReconciler(StateStore store, RaftNode node, DiskSeal seal, ILogger logger)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
@@ -47,8 +47,8 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             var roots = CaRotations.RootsOf(cluster);
             if (!HasStored(roots))
             {
-                // After a CA rotation (a succession), replacing the log key writes snapshots without the old CA key.
-                // They also let this manager recover nodes that missed the rotation (CaCatchUp) without a quorum.
+                // Successions lists the CA rotations. A new log key writes snapshots without the old CA's private key,
+                // from which this manager can also update nodes that missed the rotation, even without a quorum.
                 if (!cluster.Successions.IsEmpty)
                     await ReplaceLogKeyAsync(ct);
                 _roots = [.. roots];

@@ -28,6 +28,7 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
             : $"{tokenFile}: {problem}";
     }
 
+    /// <summary>Probes the discovered addresses concurrently, but joins through one at a time.</summary>
     private async Task<string?> SearchAsync(JoinToken token, CancellationToken ct)
     {
         using var joinLock = new SemaphoreSlim(1);
@@ -48,7 +49,7 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
             await joinLock.WaitAsync(attemptToken);
             try
             {
-                // After an admission, each further address would only create and remove another node.
+                // Once a manager has issued a certificate, that join's outcome is final: another would add a new node.
                 if (isAdmitted)
                     return failure;
                 var command = new JoinCommand { JoinToken = token.Reveal(), RemoteAddresses = [address] };

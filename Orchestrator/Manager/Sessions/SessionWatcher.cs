@@ -7,7 +7,7 @@ using Orchestrator.Manager.Sessions.Volumes;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Watches the state for one session: keeps the stored node and the agent's assignments up to date.</summary>
+/// <summary>The leader's side of an agent's session: updates the stored node, and sends it its assignments.</summary>
 internal sealed class SessionWatcher(NodeSession session, SessionsContext context, string address)
 {
     private const int MaxDescriptionBytes = 256 * 1024;
@@ -36,7 +36,6 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
     private bool Supports(AgentAbilities ability) => Description.Abilities.HasFlag(ability);
 
-    /// <exception cref="InvalidDataException">its description is too large</exception>
     public void OnHello(AgentHello hello)
     {
         if (!HasHello)
@@ -79,7 +78,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     }
 
     /// <summary>A separate method, so that a waiting session does not keep an old state in memory.</summary>
-    /// <param name="table">the source of all messages, so that a node knows the networks of its tasks</param>
+    /// <param name="table">a state snapshot with its routes; one source, so a node knows its tasks' networks</param>
     private async Task SendStateAsync(RouteTable table, SessionSecrets secrets, CancellationToken ct)
     {
         var state = table.State;
@@ -91,7 +90,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         if (Supports(AgentAbilities.TaskFiles))
             foreach (var files in _files.Next(state, session.Node, Supports(AgentAbilities.SecretDrivers)))
                 await SendAsync(files, ct);
-        // Teams means support for namespaces, and for the tokens of service accounts.
+        // The Teams ability includes namespaces and service account tokens.
         if (Supports(AgentAbilities.Teams) && _tokens.Next(state, context.Dispatch.Now) is { } tokens)
             await SendAsync(tokens, ct);
         await SendAssignmentsAsync(state, ct);
@@ -129,6 +128,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
             && state.Format == _written.Format;
         if (!needsNumber && isUnchanged)
             return;
+        // A node that has missed its heartbeats stays suspect, although its session is open.
         if (row is { Status.State: NodeState.Unknown } && context.IsOverdue(session.Node))
             return;
         await (needsNumber
@@ -161,7 +161,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await SendAsync(settings, ct);
     }
 
-    /// <summary>Version 0.1 reports no network support, and could not parse the message.</summary>
+    /// <summary>Skips version 0.1, which cannot parse it. Held task stops wait for nodes to apply routes.</summary>
     private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
     {
         if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)

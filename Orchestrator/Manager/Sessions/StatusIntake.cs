@@ -9,8 +9,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Writes the agents' status reports: the first at once, and those that arrive soon after or during the write in one
-/// batch. A busier cluster gets larger batches, and each batch costs the managers about the same.
+/// Stores the agents' task status reports, like SwarmKit's dispatcher: the first at once, and those that arrive soon
+/// after or during the write in one batch. A busier cluster gets larger batches, each at about the same cost.
 /// </summary>
 internal sealed partial class StatusIntake(DispatchingContext context, ILogger logger)
 {
@@ -35,7 +35,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private readonly Channel<QueuedReport> _queue =
         Channel.CreateBounded<QueuedReport>(new BoundedChannelOptions(QueueLimit) { SingleReader = true });
 
-    /// <summary>Running tasks that are stored as starting until their min-ready period ends.</summary>
+    /// <summary>Running tasks that are stored as starting for a period, like Kubernetes' minReadySeconds.</summary>
     private readonly HashSet<TaskId> _awaitingMinReady = [];
 
     private int _reportedWaiting;
@@ -104,7 +104,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private static TimeSpan IntervalOf(int nodes) =>
         TimeSpan.FromTicks(Math.Clamp((IntervalPerNode * nodes).Ticks, MinInterval.Ticks, MaxInterval.Ticks));
 
-    /// <summary>An empty report is a lease renewal: exclusive tasks keep running only if it is acknowledged.</summary>
+    /// <summary>An empty report renews the lease that a node needs to run exclusive (at most one) tasks.</summary>
     private static bool IsLeaseRenewal(QueuedReport item) => item.Report.Updates.IsEmpty;
 
     /// <summary>No lease for a node that is marked down, because its exclusive tasks may be replaced.</summary>
@@ -231,7 +231,7 @@ internal static class StatusDecision
             if (task is null || task.NodeId != report.Node)
                 continue;
             var status = LeaderMinReady.Apply(state, task, Bounded(report.Update.Status, state.Format), now);
-            // An end that is reported late must still count as a failure of the update.
+            // A task that ends before its min-ready period is confirmed fails the update, even if reported late.
             if (task.Status.AwaitsMinReady && status.State.IsTerminal())
                 status = status with { StoredMinReady = MinReadyKind.WithFallback };
             if (Supersedes(task.Status, status))
@@ -244,7 +244,7 @@ internal static class StatusDecision
                         ?? (status.State == TaskState.Running && state.Format >= Formats.Lifecycle ? now : null),
                 };
         }
-        // Volumes first: if the changes are split, no status is stored before its consequences.
+        // Volume changes first: if the transaction is split, no status is stored before the changes that it causes.
         return [.. VolumeProgress.After(state, changed.Values, now), .. changed.Values.Select(Change.Update)];
     }
 

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Clustering;
 
-/// <summary>Reconciles the node's trusted CAs with the leader's settings, and catches up on missed rotations.</summary>
+/// <summary>Follows CA rotations: keeps the node's trusted roots equal to the leader's, also after an outage.</summary>
 /// <param name="replaced">called after the node's identity was replaced</param>
 /// <param name="issuerChanged">called when <see cref="AcceptsIssuerOf"/> may give another result</param>
 internal sealed partial class TrustReconciler(
@@ -46,7 +46,7 @@ internal sealed partial class TrustReconciler(
 
     public bool AcceptsIssuerOf(NodeIdentity identity) => HasIssuer(identity, _issuer);
 
-    /// <summary>Stores and uses the next identity, unless the one that it was derived from is outdated.</summary>
+    /// <summary>Replaces the identity (certificate, key and roots), unless it has changed meanwhile.</summary>
     /// <exception cref="IOException">it cannot be stored</exception>
     public bool TryReplace(NodeIdentity from, NodeIdentity next)
     {
@@ -64,7 +64,6 @@ internal sealed partial class TrustReconciler(
         return true;
     }
 
-    /// <summary>Applies each change of the trust settings, until cancelled.</summary>
     public async Task ReconcileAsync(CancellationToken ct)
     {
         while (true)
@@ -132,7 +131,6 @@ internal sealed partial class TrustReconciler(
     }
 
     /// <summary>Applies missed CA rotations, if that manager proves them with a CA that this node trusts.</summary>
-    /// <param name="refusal">the level at which a refusal is logged</param>
     public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusal, CancellationToken ct)
     {
         var identity = agent.Identity.Current;

@@ -6,7 +6,10 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Reconciles the node's proxy process: runs one while the node needs it, and keeps it configured.</summary>
+/// <summary>
+/// Runs and configures the node's proxy process, which serves domains (ingress) and the service mesh. A proxy outlives
+/// the daemon, and a replaced one drains its connections, so several may run at once.
+/// </summary>
 /// <param name="router">the path of the network namespace in which the node routes overlay traffic</param>
 internal sealed partial class ProxyReconciler(
     NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time, ILogger logger)
@@ -43,7 +46,7 @@ internal sealed partial class ProxyReconciler(
     private volatile string _error = "";
     private volatile bool _isShuttingDown;
 
-    /// <summary>The service mesh. The same object until nftables must change or a waiting task may start.</summary>
+    /// <summary>Traffic to redirect to the proxy. The same object until nftables changes or a task may start.</summary>
     internal MeshRedirect Mesh => _mesh;
 
     /// <inheritdoc cref="NodeNetworking.ProxyError"/>
@@ -52,7 +55,7 @@ internal sealed partial class ProxyReconciler(
     /// <summary>A proxy is wanted or still drains, so <see cref="ApplyAsync"/> must be repeated.</summary>
     internal bool IsActive => _error.Length > 0 || Directory.Exists(_directory);
 
-    /// <summary>The proxies' process ids; empty unless a service holds (queues) requests that find no task.</summary>
+    /// <summary>The proxies' process ids; empty unless a service queues requests, as for scale from zero.</summary>
     internal ImmutableArray<int> QueueingProxies { get; private set; } = [];
 
     /// <inheritdoc cref="NodeNetworking.FailingRoutes"/>
@@ -71,7 +74,7 @@ internal sealed partial class ProxyReconciler(
         }
     }
 
-    /// <summary>Fails the health path from now on, and waits until load balancers have noticed.</summary>
+    /// <summary>Fails external load balancers' health checks from now on, and waits until they have noticed.</summary>
     internal async Task LeaveLoadBalancersAsync(CancellationToken ct)
     {
         _isShuttingDown = true;
@@ -84,7 +87,7 @@ internal sealed partial class ProxyReconciler(
         }
     }
 
-    /// <summary>Adopts the mesh of the proxies that outlived the previous daemon, so that its rules stay.</summary>
+    /// <summary>Keeps the mesh's nftables rules for the proxies that outlived the previous daemon.</summary>
     internal async Task AdoptAsync(CancellationToken ct)
     {
         try
@@ -133,7 +136,6 @@ internal sealed partial class ProxyReconciler(
 
     public void Dispose() => _applyLock.Dispose();
 
-    /// <returns>the error to report</returns>
     private async Task<string> ReconcileAsync(NetworkIntent desired, CancellationToken ct)
     {
         if (!ReferenceEquals(desired, _desired))

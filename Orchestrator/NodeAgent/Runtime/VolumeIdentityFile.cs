@@ -4,22 +4,21 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Stores a volume copy's identity: a signed record of which volume it is, and whether it is current or stale, from
-/// which managers recover after a cluster restore. Docker labels cannot change, so it is a file beside <c>_data</c> on
-/// both runtimes. There it is hidden from containers, is deleted with the volume, and outlives the daemon's state.
+/// Stores a signed record of which cluster volume a local volume holds, and whether its data is current or stale.
+/// Managers rebuild their records from it after a cluster restore. Docker labels cannot change, so it is a file beside
+/// <c>_data</c>: hidden from containers, deleted with the volume, and independent of the daemon's state and runtime.
 /// </summary>
 internal static class VolumeIdentityFile
 {
     private const string Name = "swarmnet-identity";
     private const string ForkPrefix = "fork=";
 
-    /// <summary>Identities fill an inventory up to this size, which leaves room in the node's description.</summary>
+    /// <summary>The limit for the volume list that the node reports, which leaves room in its description.</summary>
     private const int MaxInventoryBytes = 160 * 1024;
 
     /// <summary>The size of a listed volume, without its name and identity.</summary>
     private const int BytesPerVolume = 32;
 
-    /// <param name="data">the volume's data directory</param>
     /// <returns>null if the file is missing, unreadable or damaged</returns>
     public static VolumeIdentity? Read(string? data)
     {
@@ -55,8 +54,8 @@ internal static class VolumeIdentityFile
     private static string? PathOf(string? data) =>
         Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
 
-    /// <summary>The identity of the copy that replaced this one follows in the same format, and then the fork (the
-    /// restored cluster that issued the identity). Version 0.4 ignores both.</summary>
+    /// <summary>One field per line, then the identity of the volume that replaced this one, then the fork (the restored
+    /// cluster that issued the identity). Version 0.4 ignores the last two.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,

@@ -13,7 +13,7 @@ namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
 /// A bidirectional stream to one manager, on which the agent receives assignments, and sends statuses and heartbeats.
-/// The fence runs exclusive tasks (never two per slot) only while the node holds a lease from the leader.
+/// Exclusive tasks (never two per slot) need a lease from the leader, without which the node fences (stops) them.
 /// </summary>
 internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan ping)
 {
@@ -23,13 +23,11 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     private readonly Signal _sendSignal = new(agent.Clock);
     private readonly TaskCompletionSource<ulong> _term = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The version of the last applied assignment set; 0 for none.</summary>
+    // The versions of the last applied assignment set and network set; 0 for none.
     private ulong _version;
-
-    /// <summary>The version of the last applied network set; 0 for none.</summary>
     private ulong _networkVersion;
 
-    /// <summary>Set by the connected leader: the roster's settings may be those of an earlier one.</summary>
+    /// <summary>Whether this leader accepts usage reports. The cached settings may be an earlier leader's.</summary>
     private volatile bool _acceptsUsage;
 
     /// <summary>The leader's Raft term, from its first frame. Never completes if that frame has no term.</summary>
@@ -38,7 +36,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     public void Wake() => _sendSignal.Set();
 
     /// <summary>Returns when the managers remove this node. Any other end of the session throws.</summary>
-    /// <param name="end">notified when the send loop has ended</param>
+    /// <param name="end">detects an HTTP/2 call that hangs after the send loop has ended</param>
     /// <exception cref="SessionException">the manager refused, ended the session or lost a frame</exception>
     public async Task RunAsync(ManagerConnection connection, CallWatchdog end, CancellationToken ct)
     {

@@ -6,6 +6,7 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// </summary>
 internal sealed class RequestArrivals
 {
+    /// <summary>The cumulative request counters of the last reading, by proxy process and service.</summary>
     private Dictionary<(string Proxy, ServiceId Service), long> _admitted = [];
     private string[] _instances = [];
     private string[] _serving = [];

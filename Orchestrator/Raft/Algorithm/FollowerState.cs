@@ -10,7 +10,7 @@ internal sealed class FollowerState(RaftState state)
     /// <summary>The highest index known to match the current leader's log.</summary>
     private ulong _matched;
 
-    /// <summary>The latest read round received from the leader.</summary>
+    /// <summary>The leader's latest ReadIndex sequence number. Echoing it confirms the leadership for reads.</summary>
     private ulong _round;
 
     /// <summary>An acknowledgement is due once the entries are durable.</summary>
@@ -26,7 +26,7 @@ internal sealed class FollowerState(RaftState state)
         StartTerm();
         state.BecomeFollower(append.From);
         _round = Math.Max(_round, append.ReadRound);
-        if (state.Disk.IsInstalling)
+        if (state.Disk.IsInstalling) // a snapshot is about to replace the log, so the entries are ignored
             Accept();
         else if (append.Previous.Index > state.Commit && !state.Log.Contains(append.Previous))
             Reject(append.Previous);
@@ -47,12 +47,11 @@ internal sealed class FollowerState(RaftState state)
     {
         if (append.Previous.Index >= state.Log.Base.Index && !state.Log.Contains(append.Previous))
             throw Conflict(append, append.Previous.Index);
-        var first = append.Entries.Length;
-        for (var i = 0; i < append.Entries.Length && first == append.Entries.Length; i++)
-        {
-            if (append.Entries[i].Index > state.Log.Base.Index && !state.Log.Contains(append.Entries[i].Position))
-                first = i;
-        }
+        // Skips the entries that the log already has, or that a snapshot covers (up to Base).
+        var first = 0;
+        while (first < append.Entries.Length && (append.Entries[first].Index <= state.Log.Base.Index
+            || state.Log.Contains(append.Entries[first].Position)))
+            first++;
         AppendFrom(append, first);
         var end = append.Previous.Index + (ulong)append.Entries.Length;
         _matched = Math.Max(_matched, Math.Min(end, state.Log.Last.Index));

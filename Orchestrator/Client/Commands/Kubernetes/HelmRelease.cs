@@ -11,9 +11,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// Decides whether a deployment installs or upgrades a chart, and orders its hooks through dependencies, which the
-/// managers enforce without a client. All state is in labels, so the same files give the same plan again. Pure.
-/// The action is an install until the install hooks have completed, or while the files repeat the last install.
+/// Plans <c>helm install</c> or <c>helm upgrade</c> without a release record: all state is in labels, so the same files
+/// give the same plan. It is an install until the install hooks have completed, or while the files equal the installed
+/// ones. Hooks become jobs, ordered through dependencies, which the managers enforce without a client. Pure.
 /// </summary>
 internal sealed class HelmRelease
 {
@@ -26,7 +26,7 @@ internal sealed class HelmRelease
     private readonly string _action = HelmHook.Upgrade;
     private readonly bool _forcesUpgrade;
     private readonly bool _isUnfinished;
-    private bool _repeatsRelease;
+    private readonly bool _repeatsRelease;
 
     /// <param name="missed">an earlier plan for which <see cref="MissesUpgrade"/> is true; forces an upgrade</param>
     public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? missed = null)
@@ -48,11 +48,12 @@ internal sealed class HelmRelease
         if (!Plan.Services.Any(IsHookJob))
             return;
         _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
-        _repeatsRelease = !_forcesUpgrade && deployed.Count > 0
-            && deployed.TrueForAll(
-                service => service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
-        if (_isUnfinished || _repeatsRelease)
+        var repeatsInstall = !_forcesUpgrade && deployed.Count > 0
+            && deployed.TrueForAll(item => item.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
+        if (_isUnfinished || repeatsInstall)
             _action = HelmHook.Install;
+        var hooks = HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"));
+        _repeatsRelease = repeatsInstall || hooks.Any(hook => ReusableRunId(hook.Spec.Name!) is not null);
         Plan = Plan with { Services = [.. Ordered()] };
     }
 
@@ -190,17 +191,17 @@ internal sealed class HelmRelease
         };
     }
 
-    /// <summary>The value of <see cref="RunLabel"/>. Sets <see cref="_repeatsRelease"/> if it is unchanged.</summary>
-    private string RunIdOf(string name)
+    private string RunIdPrefix => _action == HelmHook.Install ? HelmHook.Install : _digest;
+
+    private string RunIdOf(string name) => ReusableRunId(name)
+        ?? $"{RunIdPrefix}.{(_live.GetValueOrDefault(name)?.JobStatus?.JobIteration.Index ?? 0) + 1}";
+
+    /// <returns>the job's current <see cref="RunLabel"/>; null if the hook needs a new run</returns>
+    private string? ReusableRunId(string name)
     {
         var job = _live.GetValueOrDefault(name);
-        var release = _action == HelmHook.Install ? HelmHook.Install : _digest;
         var last = job?.Spec.TaskTemplate?.ContainerSpec?.Labels?.GetValueOrDefault(RunLabel) ?? "";
-        if (last.StartsWith(release, StringComparison.Ordinal) && OutcomeOf(job) != "failed" && !_forcesUpgrade)
-        {
-            _repeatsRelease = true;
-            return last;
-        }
-        return $"{release}.{(job?.JobStatus?.JobIteration.Index ?? 0) + 1}";
+        var isSameRelease = !_forcesUpgrade && last.StartsWith(RunIdPrefix, StringComparison.Ordinal);
+        return isSameRelease && OutcomeOf(job) != "failed" ? last : null;
     }
 }

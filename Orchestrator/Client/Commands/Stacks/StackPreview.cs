@@ -6,7 +6,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Compares a plan with the cluster and resolves its images. Nothing is changed.</summary>
+/// <summary>A deployment's dry run: diffs the plan with the cluster into steps, and resolves image tags.</summary>
 internal static class StackPreview
 {
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
@@ -28,7 +28,7 @@ internal static class StackPreview
         return new(run, plan, await CheckAsync(run, plan, state, steps, ct));
     }
 
-    /// <returns>the steps with their images</returns>
+    /// <returns>the steps with their images resolved</returns>
     /// <inheritdoc cref="CreateAsync"/>
     public static async Task<StackSteps> CheckAsync(
         Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)

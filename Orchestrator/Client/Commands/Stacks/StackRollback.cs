@@ -27,14 +27,14 @@ internal static class StackRollback
         var plan = await StackHistory.ReadAsync(run, name => run.Api.PlanStackRollbackAsync(name, requested, ct));
         ServiceUpdateCalls.Warn(run, plan.Warnings);
         var submissions = new Submissions(run, timeout);
-        return await run.Api.GetDeploymentBasisAsync(ct) is not null
-            && await submissions.SendAsync(() => TrySubmitAsync(run, stack, plan, ct), ct) is { } stored
-            ? await FollowAsync(run, stack, stored, submissions.TimeLeft, ct)
-            : await RunStepwiseAsync(run, stack, plan, timeout, ct);
+        var supportsAtomic = await run.Api.GetDeploymentBasisAsync(ct) is not null; // all managers run 0.5 or later
+        if (supportsAtomic && await submissions.SendAsync(() => TrySubmitAsync(run, stack, plan, ct), ct) is { } stored)
+            return await FollowAsync(run, stack, stored, submissions.TimeLeft, ct);
+        return await RunStepwiseAsync(run, stack, plan, timeout, ct);
     }
 
-    /// <summary>Names the revision, because a repeated request for the previous one could undo the first.</summary>
-    /// <returns>null if the rollback exceeds one log entry</returns>
+    /// <summary>One transaction. It names the revision, so that a retry cannot undo the first attempt.</summary>
+    /// <returns>null if the rollback exceeds one Raft log entry</returns>
     private static async Task<StackRollbackDto?> TrySubmitAsync(
         Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
     {
@@ -54,6 +54,7 @@ internal static class StackRollback
         Invocation run, string stack, StackRollbackDto rollback, TimeSpan? timeout, CancellationToken ct)
     {
         Announce(run, stack, rollback);
+        // The leader defers some removals until the services are ready, so those are printed after the wait.
         var isDeferred = rollback.Changes.ToLookup(change => change.Deferred && !run.IsOn("--detach"));
         foreach (var change in isDeferred[false])
             run.Out.WriteLine(LineOf(change));
@@ -114,6 +115,7 @@ internal static class StackRollback
         return $"{verb} {change.Kind.Replace('-', ' ')} {change.Name}";
     }
 
+    /// <summary>The service removals that must wait for convergence, because old tasks still call them.</summary>
     private static async Task<List<StackChangeDto>> FindDeferredAsync(
         Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
     {

@@ -52,7 +52,6 @@ internal sealed class MoveWatcher(Invocation run)
         return haveMoved;
     }
 
-    /// <returns>the move as it ended</returns>
     public async Task<VolumeMoveDto> FollowAsync(VolumeMoveDto move, CancellationToken ct)
     {
         if (move.EndedAt is not null)

@@ -5,8 +5,9 @@ using System.Runtime.InteropServices;
 namespace Orchestrator.Control.Usage.History;
 
 /// <summary>
-/// The usage of one service or node during one step, or the <see cref="HistoryMark"/> of a service. Its 32 bytes are
-/// stored and sent as they are in memory, little-endian: never change the layout.
+/// One sample of a time series: the resource usage of a service or node during one time step, or else a mark (the
+/// service's deployments and scaling in that step). Its 32 bytes are stored and sent as they are in memory,
+/// little-endian: never change the layout.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 public struct HistoryRow
@@ -77,7 +78,7 @@ public struct HistoryRow
         return sums.ToRow(key);
     }
 
-    /// <summary>A copy with the checksum for the frame that begins at this time.</summary>
+    /// <param name="start">the start of the row's time step, in Unix seconds</param>
     public readonly HistoryRow Sealed(long start) => this with { _checksum = ChecksumAt(start) };
 
     public readonly bool IsIntact(long start) => _checksum == ChecksumAt(start);

@@ -81,7 +81,6 @@ public sealed record NodeSpec
     [Key(3)] public Availability Availability { get; init; }
 }
 
-/// <summary>The properties that a node reports about itself.</summary>
 [MessagePackObject]
 public sealed record NodeDescription
 {
@@ -131,7 +130,7 @@ public sealed record NodeDescription
     public bool RunsImages => Runtime == "docker";
 }
 
-/// <summary>Features that not every agent version supports. Each member describes an agent that has it.</summary>
+/// <summary>Feature flags that an agent reports, because not every version supports every feature.</summary>
 [Flags]
 public enum AgentAbilities
 {

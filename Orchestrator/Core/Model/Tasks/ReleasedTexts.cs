@@ -3,8 +3,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Converts the messages that version 0.4 and earlier sent or stored instead of fields. No other code decides by the
-/// text of a message. These texts are also written until all managers are upgraded, so they must not change.
+/// Backward compatibility: derives structured fields from the status messages of version 0.4 and earlier. No other
+/// code parses messages. These texts are also written until all managers are upgraded, so they must not change.
 /// </summary>
 public static class ReleasedTexts
 {

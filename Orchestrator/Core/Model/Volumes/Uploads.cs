@@ -7,7 +7,7 @@ public static class Uploads
 {
     public const string Feature = "uploaded project files";
 
-    /// <summary>Uploads have no ability of their own, because they were released together with this one.</summary>
+    /// <summary>The agent feature flag that uploads need: the one of version 0.4, which introduced them.</summary>
     public const AgentAbilities Ability = AgentAbilities.DataSafety;
 
     public static bool IsUpload(this FileReference secret) =>

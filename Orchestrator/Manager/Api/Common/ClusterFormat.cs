@@ -7,7 +7,6 @@ namespace Orchestrator.Manager.Api.Common;
 /// <summary>Rejects changes that need a later log format than the enabled <see cref="StateSnapshot.Format"/>.</summary>
 internal static class ClusterFormat
 {
-    /// <param name="format">the format that the change needs; see <see cref="Core.Names.Formats"/></param>
     /// <param name="feature">the feature's name in the plural, such as <c>networks</c></param>
     /// <exception cref="ApiException">the format is not enabled yet; names the blocking managers</exception>
     public static void Require(

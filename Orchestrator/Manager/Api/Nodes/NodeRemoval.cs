@@ -8,8 +8,8 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
-/// Lists the data that stays on a removed node. The removal deletes no data. The records of volumes and paths that
-/// tasks need remain, so those tasks wait until the host joins again. A copy is a volume on one node. Pure.
+/// Warns about the local volumes and bind mount paths of a node that is being removed. No data is deleted, and tasks
+/// that need it wait until the host joins again. A volume has a separate record (a copy) for each node. Pure.
 /// </summary>
 internal static class NodeRemoval
 {
@@ -17,7 +17,7 @@ internal static class NodeRemoval
     public static NodeRemovalDto Check(StateSnapshot state, Node node, Caller caller)
     {
         var view = new VolumeView(state);
-        // The last inventory of a node that is not connected may be older than a copy.
+        // A volume counts as missing only on a connected node: otherwise the node's last report may predate it.
         var copies = state.VolumesOn(node.Id)
             .Where(copy => copy.IsActive && !(node.IsReady && view.IsMissing(copy))
                 && caller.Has(new Permission(Verb.Read, "volume"), Namespaces.FromStored(copy.Namespace)))

@@ -5,12 +5,12 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>
-/// The leader's backup loop: proposes the state changes of runs (backups and restores), and starts one worker per step
-/// (the restic work of a run's current phase). The runs of a group share one stop of their tasks.
+/// The leader's backup loop. It advances each run (one backup or restore) through its phases, and starts a worker for
+/// each phase that calls restic. The runs of a group stop their tasks together, so they share one downtime.
 /// </summary>
 internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 {
-    /// <summary>Each step is a restic process on the group's node.</summary>
+    /// <summary>Each worker is a restic process on the group's node.</summary>
     private const int MaxStepsPerGroup = 4;
 
     private static readonly TimeSpan ActiveInterval = TimeSpan.FromMilliseconds(50);

@@ -14,7 +14,7 @@ namespace Orchestrator.Manager.Leader.Certificates;
 internal sealed partial class AcmeWork(
     CertificateContext context, AcmeSettings settings, AcmeAccount account, SemaphoreSlim registration, ILogger logger)
 {
-    /// <summary>How long a failing self-check delays an order. With NAT or split DNS, it may never succeed.</summary>
+    /// <summary>How long an order waits for a self-check, as in cert-manager. NAT or split DNS may fail it.</summary>
     public static readonly TimeSpan SelfCheckTimeout = TimeSpan.FromSeconds(20);
 
     private const int MaxChainLength = 24 * 1024;
@@ -97,44 +97,48 @@ internal sealed partial class AcmeWork(
         context.Store.Current.All(StoredKinds.AcmeAccounts).GetValueOrDefault(account.Key) is { } stored
         && stored.Thumbprint == account.Thumbprint ? stored : null;
 
-    /// <summary>Resumes the stored order, or starts a new one: by lego for DNS-01, otherwise by HTTP-01.</summary>
+    /// <summary>Resumes the stored order, or starts a new one.</summary>
     private async Task AttemptAsync(DomainCertificate row, CancellationToken ct)
     {
         if (CertificateSources.AcmeRefusal(settings, row.Host, row.Namespace) is { } refusal)
             throw new AcmeException(refusal);
-        var order = row.Order;
         using var connection = new AcmeConnection(context.CreateHandler(settings), context.Time);
         using var accountKey = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
         var client = await OpenAsync(connection, accountKey, ct);
         await RegisterAsync(client, ct);
-        if (order is null)
-        {
-            var replaces = client.HasRenewalInfo && row.Current is { } old && old.Origin == settings.DirectoryUrl
-                && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
-            if (!await UpdateAsync(row.Host, stored => stored.Order is null && stored.Current == row.Current
-                ? CertificateRows.Attempting(stored, context.Now)
-                : null, ct))
-                return;
-            using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            if (settings.DnsDomainOf(row.Host) is { } domain)
-            {
-                await StoreAsync(
-                    client, row, null, key.ExportPkcs8PrivateKeyPem(),
-                    await OrderByDnsAsync(row.Host, domain, key, ct), ct);
-                return;
-            }
-            order = new AcmeOrder
-            {
-                DirectoryUrl = settings.DirectoryUrl,
-                Url = await client.CreateOrderAsync(row.Host, replaces, row.Failure?.Count ?? 0, ct),
-                PrivateKey = key.ExportPkcs8PrivateKeyPem(),
-            };
-            // An order that is not stored is never finalized, so it never yields a second certificate.
-            if (!await UpdateAsync(row.Host, stored => stored.Order is null ? stored with { Order = order } : null, ct))
-                return;
-        }
-        await StoreAsync(client, row, order, order.PrivateKey, await client.CompleteAsync(row.Host, order, ct), ct);
+        await (row.Order is { } order ? CompleteOrderAsync(client, row, order, ct) : StartOrderAsync(client, row, ct));
     }
+
+    /// <summary>The external ACME client lego solves DNS-01 challenges. Other hosts use HTTP-01.</summary>
+    private async Task StartOrderAsync(AcmeClient client, DomainCertificate row, CancellationToken ct)
+    {
+        var replaces = client.HasRenewalInfo && row.Current is { } old && old.Origin == settings.DirectoryUrl
+            && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
+        if (!await UpdateAsync(row.Host, stored => stored.Order is null && stored.Current == row.Current
+            ? CertificateRows.Attempting(stored, context.Now)
+            : null, ct))
+            return;
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        if (settings.DnsDomainOf(row.Host) is { } domain)
+        {
+            var chain = await OrderByDnsAsync(row.Host, domain, key, ct);
+            await StoreAsync(client, row, null, key.ExportPkcs8PrivateKeyPem(), chain, ct);
+            return;
+        }
+        var order = new AcmeOrder
+        {
+            DirectoryUrl = settings.DirectoryUrl,
+            Url = await client.CreateOrderAsync(row.Host, replaces, row.Failure?.Count ?? 0, ct),
+            PrivateKey = key.ExportPkcs8PrivateKeyPem(),
+        };
+        // An order that is not stored is never finalized, so it never yields a second certificate.
+        if (await UpdateAsync(row.Host, stored => stored.Order is null ? stored with { Order = order } : null, ct))
+            await CompleteOrderAsync(client, row, order, ct);
+    }
+
+    private async Task CompleteOrderAsync(
+        AcmeClient client, DomainCertificate row, AcmeOrder order, CancellationToken ct) =>
+        await StoreAsync(client, row, order, order.PrivateKey, await client.CompleteAsync(row.Host, order, ct), ct);
 
     /// <param name="order">null for DNS-01</param>
     private Task<bool> StoreAsync(

@@ -5,7 +5,7 @@ using Orchestrator.Control.Traffic;
 
 namespace Orchestrator.Manager.Leader.Traffic;
 
-/// <summary>The leader's loop. It polls nodes only while an update is under <see cref="CanaryAnalysis"/>.</summary>
+/// <summary>On the leader: polls the nodes' request counts during canary updates, to promote or roll back.</summary>
 internal sealed class CanaryLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
@@ -53,7 +53,7 @@ internal sealed class CanaryLoop(
     private static bool IsAnalyzed(StateSnapshot state, Service service) =>
         CanaryAnalysis.Applies(service) && !UpdateGate.IsBlocked(state, service);
 
-    /// <summary>Identifies an update, so that the next one does not inherit its evidence.</summary>
+    /// <summary>Identifies an update, so that the next one does not inherit its observed requests and errors.</summary>
     private sealed record UpdateKey(ServiceId Service, ulong Template, DateTimeOffset? StartedAt)
     {
         public static UpdateKey Of(Service service) =>

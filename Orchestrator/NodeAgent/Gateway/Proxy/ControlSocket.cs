@@ -22,7 +22,7 @@ internal sealed class ControlSocket : IDisposable
         File.Move(temporary, path, overwrite: true);
     }
 
-    /// <summary>Takes over the connections on which the daemon waits for services that need a task.</summary>
+    /// <summary>Takes over connections on which the daemon watches for requests that need a scale from zero.</summary>
     public DemandFeed? Demand { get; set; }
 
     /// <summary>Completes when cancelled.</summary>
@@ -53,7 +53,7 @@ internal sealed class ControlSocket : IDisposable
             using var limit = new CancellationTokenSource(RequestTimeout, time);
             var request = await FrameStream.ReadFrameAsync<ProxyRequest>(stream, ProxyFiles.MaxFrameBytes, limit.Token);
 
-            // Socket completions run on the threads that poll all sockets, which a large table would stall.
+            // Leaves the thread that polls all sockets, which applying a large configuration would stall.
             await Task.Yield();
             if (request is { WatchesDemand: true } && Demand is { } feed)
             {

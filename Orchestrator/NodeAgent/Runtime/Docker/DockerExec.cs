@@ -12,10 +12,10 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// </summary>
 internal sealed class DockerExec(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
 {
-    /// <summary>The engine cannot turn detaching off, and holds back the first key until the next one.</summary>
+    /// <summary>Detaching cannot be disabled, so the sequence is unlikely. The engine delays its first key.</summary>
     private const string DetachKeys = "ctrl-^,ctrl-@,ctrl-_,ctrl-],q,ctrl-@,z,ctrl-_";
 
-    /// <summary>The engine and the pipes before it hold about 1.5 MB.</summary>
+    /// <summary>The read-ahead buffer's limit. The engine and the pipes before it hold about 1.5 MB.</summary>
     private const int MaxBytesAhead = 8 << 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -78,6 +78,10 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
     }
 
+    /// <summary>
+    /// The engine discards output that is still unread 2 s after the command has exited. While a slow client blocks a
+    /// send, this therefore polls for the exit, and then buffers the remaining output (the read-ahead).
+    /// </summary>
     private async Task SendOutputAsync(ExecOutput output, CancellationToken ct)
     {
         var checkedAt = time.GetTimestamp();
@@ -90,7 +94,6 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (time.GetElapsedTime(checkedAt) < PollInterval * 2)
                     continue;
-                // The engine discards the output that is still unread 2 s after the command has exited.
                 if (!_hasExited)
                     _hasExited = _process is null ? await QueryHasExitedAsync(output, ct) : !_process.IsRunning;
                 if (_hasExited)
@@ -146,7 +149,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         // The oldest supported engine ignores the size in the start request.
         if (request.Tty && await engine.NegotiateAsync(ct) == EngineClient.OldestApi)
             await ResizeAsync(request.Columns, request.Rows, ct);
-        // Sending the output needs the process too. The delay spares short commands this request.
+        // Signals and SendOutputAsync need the process. The delay spares short commands this request.
         await Task.WhenAny(channel.Controls.WaitToReadAsync(ct).AsTask(), Task.Delay(PollInterval * 4, time, ct));
         await FindProcessAsync(ct);
         await foreach (var frame in channel.Controls.ReadAllAsync(ct))

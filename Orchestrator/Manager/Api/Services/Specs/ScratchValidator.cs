@@ -4,7 +4,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Checks scratch volumes. They need no host permission, so nothing in them may lead to the host.</summary>
+/// <summary>Checks scratch volumes (like emptyDir). They need no permission, so must not expose the host.</summary>
 internal static class ScratchValidator
 {
     private const string Disk = "disk";
