@@ -5,7 +5,7 @@ namespace Orchestrator.Raft;
 
 /// <summary>
 /// Applies committed entries to the state machine, completes their proposals, and takes snapshots to compact the log.
-/// For the node's loop only.
+/// Not thread-safe: only the Raft node's event loop calls it.
 /// </summary>
 internal sealed class LogApplier(
     NodeLoopContext context, LeadershipTracker leadership, OutstandingProposals proposals, OutstandingChanges changes)
@@ -54,7 +54,7 @@ internal sealed class LogApplier(
             : _applied with { Position = entry.Position };
         context.SetApplied(Index);
         _snapshots.Count(entry);
-        leadership.Begin(entry, context.Core);
+        leadership.Begin(entry, context.Core); // acts only on the no-op entry of this leader's term
         changes.Complete(entry.Position);
         if (command is { } done)
             proposals.Complete(done);

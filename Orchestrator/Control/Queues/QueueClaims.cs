@@ -5,8 +5,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// Reserves (claims) capacity for tasks that fit nowhere: by reclaiming it from other queues, by preempting lower
-/// priorities of their own queue, or by holding a node until its jobs end. The task is then nominated for that node.
+/// Reserves (claims) capacity for a claimant: identical pending tasks that fit on no node. A queue is a namespace with
+/// a guaranteed amount and a fair share of the cluster, as in Kueue; to reclaim is to preempt another queue's tasks.
+/// A task is nominated for the node that makes room for it, as with a pod's <c>nominatedNodeName</c>.
 /// </summary>
 internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueShares shares, NodeHolds holds)
 {
@@ -25,11 +26,15 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// <summary>Nodes with preempted tasks, which may free more than their claimant needs.</summary>
     private readonly SortedSet<int> _vacated = [];
 
+    /// <summary>
+    /// Tries in order: reclaim, preempt lower priorities in the same queue, and hold a node until its jobs end. Each
+    /// step continues with the tasks that the previous one left.
+    /// </summary>
     /// <returns>whether capacity was set aside for the last task</returns>
     public bool Resolve(Claimant claimant, BlockedTasks blocked)
     {
         var (at, count) = (0, blocked.Tasks.Length);
-        if (blocked.Tasks is [{ Nomination.IsHold: false }])
+        if (blocked.Tasks is [{ Nomination.IsHold: false }]) // an earlier scheduling run has preempted for it
             return Renew(claimant, blocked);
         while (at < count && TryReclaim(claimant, blocked, at))
             at++;
@@ -50,13 +55,14 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         return at == count;
     }
 
-    /// <summary>A nominated task that no longer fits its node returns to its queue in the next decision.</summary>
+    /// <summary>Claims the nominated node again. A task that no longer fits there is queued in the next run.</summary>
     private bool Renew(Claimant claimant, BlockedTasks blocked)
     {
         var task = blocked.Tasks[0];
-        if (run.Table.Find(task.Nomination!.Node.Value) is not { } node || (claimant.Who.OnlyNode ?? node) != node
-            || !NodeFilters.Fixed.PassAll(claimant.Group, node)
-            || run.Preemptions.WithoutVictims(claimant.Group, node) is not { } plan)
+        if (run.Table.Find(task.Nomination!.Node.Value) is not { } node)
+            return false;
+        var isEligible = (claimant.Who.OnlyNode ?? node) == node && NodeFilters.Fixed.PassAll(claimant.Group, node);
+        if (!isEligible || run.Preemptions.WithoutVictims(claimant.Group, node) is not { } plan)
             return false;
         Claim(claimant, plan, task, reason: "");
         run.Nominate(task.Id, task.Nomination);
@@ -70,12 +76,13 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         var task = blocked.Tasks[at];
         if (_claims.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task))
             return false;
+        // The floor is the share that the victims' queues must keep. It is 0 if the task is within its guarantee.
         if (_planner.FloorFor(claimant) is not { } floor || !run.IsDue(claimant.Since + ReclaimDelay))
             return false;
         var nodes = claimant.NodesToSearch(run.Table, run.Now, SearchPeriod, out var isPartial);
         if (isPartial)
             nodes.InsertRange(0, _vacated.Select(index => run.Table[index]).Where(claimant.IsFull));
-        nodes.RemoveAll(holds.IsHeld); // the victims would have to make room for the holder too
+        nodes.RemoveAll(holds.IsHeld); // the victims would also have to make room for the task that holds the node
         if (_planner.Plan(claimant, nodes, floor) is not { } plan)
         {
             if (isPartial)
@@ -143,7 +150,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         run.Refuse(index, status);
     }
 
-    /// <summary>It has no numbers, because every change of the text rewrites all waiting tasks.</summary>
+    /// <summary>The text has no numbers, because every change of it rewrites all waiting tasks.</summary>
     /// <returns>null unless the tasks wait because of queues</returns>
     private string? CauseOf(Claimant claimant)
     {

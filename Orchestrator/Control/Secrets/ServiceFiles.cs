@@ -9,7 +9,6 @@ public static class ServiceFiles
     public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
         state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
 
-    /// <summary>Applies <paramref name="change"/> to each reference in the spec.</summary>
     public static ServiceSpec MapReferences(ServiceSpec spec, Func<FileReference, FileReference> change) =>
         Replaced(spec, references => [.. references.Select(change)]);
 

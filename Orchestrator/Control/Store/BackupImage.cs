@@ -21,7 +21,6 @@ public sealed record BackupImage
     public static BackupImage Of(StateSnapshot state, DateTimeOffset now) =>
         new() { Index = state.Index, TakenAt = now, State = StateImage.Of(state) };
 
-    /// <summary>Loads the backup into a state machine and returns its state.</summary>
     /// <exception cref="InvalidDataException">the backup is unsupported or inconsistent</exception>
     public StateSnapshot Restore()
     {

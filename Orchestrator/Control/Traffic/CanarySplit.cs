@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Traffic;
 /// <summary>The share of requests for the canary tasks of an update. Pure.</summary>
 internal static class CanarySplit
 {
-    /// <summary>An analysis always uses a traffic split, because the proxy then ejects canaries only briefly.</summary>
+    /// <summary>Canary analysis implies a split, because the proxy then ejects failing canaries only briefly.</summary>
     public static TrafficSplit? Of(StateSnapshot state, Service service) =>
         IsCanaryStage(service) && IsRequested(service.Spec)
             ? new TrafficSplit

@@ -4,14 +4,14 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Restores a database dump into a new copy of a volume (a copy is the volume on one node). Only a running database can
-/// load a dump, so the service is switched to the new, empty copy first. Pure.
+/// Restores a database dump into a new copy of a volume (a copy is the volume's data on one node). Only a running
+/// database can load a dump, so the service is switched to the new, empty copy first. Pure.
 /// </summary>
 /// <remarks>
-/// <see cref="Begin"/> makes the new copy active and the earlier one stale. Both keep a hold, which reserves them for
-/// the restore. Tasks on the new copy are isolated: they get no traffic. Nodes store no identity for it yet. After the
-/// load, <see cref="Complete"/> ends the isolation; after a failure, <see cref="Undo"/> returns to the earlier copy.
-/// Generations order the copies of a volume: the higher one is newer.
+/// <see cref="Begin"/> makes the new copy active (tasks mount it) and the earlier one stale (kept, but unused). A hold
+/// locks both. Tasks on the new copy are isolated: they get no traffic. After the load, <see cref="Complete"/> ends the
+/// isolation; after a failure, <see cref="Undo"/> returns to the earlier copy. A copy's generation is a timestamp that
+/// identifies the newest copy. Nodes store it beside the data, but not yet for a copy that is loading.
 /// </remarks>
 public static class DumpLoads
 {
@@ -51,8 +51,8 @@ public static class DumpLoads
     }
 
     /// <summary>
-    /// Undoes the unfinished loads after a cluster restore. The rows get the lowest generation, so the identities that
-    /// nodes report select the new copy again if its load has succeeded since.
+    /// Undoes the unfinished loads after the cluster state was restored from a backup. Both copies get the lowest
+    /// generation, so the generations that nodes report select the new copy again if its load has succeeded since.
     /// </summary>
     public static IEnumerable<Change> UndoUnfinished(StateSnapshot state)
     {
@@ -82,14 +82,14 @@ public static class DumpLoads
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
         VolumeHolds.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.IsStaying(task));
 
-    /// <summary>Jobs, readers and sidecar services would reach the data without a network, so they wait.</summary>
+    /// <summary>Isolation only stops traffic, so jobs, read-only users and sidecar services must wait.</summary>
     /// <returns>the copy whose load the task waits for, or null</returns>
     internal static Volume? LoadAwaitedBy(
         StateSnapshot state, VolumeDraft draft, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
         foreach (var mount in mounts)
             if (draft.CopiesOf(mount.Name).FirstOrDefault(IsLoading) is { } copy
-                && (task.Run > 0 || !IsWritable(copy, mounts)))
+                && (task.Run > 0 || !IsWritable(copy, mounts))) // only a job's task has a run number
                 return copy;
         var spec = state.SpecOf(task);
         foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec))
@@ -107,7 +107,7 @@ public static class DumpLoads
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
         var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
-        // If two loads end at once, each must not assume that the other one ends the task's isolation.
+        // Require checks the version: if two loads end at once, each must not assume that the other ends the isolation.
         foreach (var other in others)
             yield return Change.Require(other);
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);

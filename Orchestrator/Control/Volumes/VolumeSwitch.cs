@@ -1,13 +1,13 @@
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Records a new copy (a volume on one node) while a move or a restore fills it, and then switches the volume name to
-/// it, keeping the data identity (lineage). Tasks use only active copies. A hold reserves the copies meanwhile. Pure.
+/// Replaces a copy (a named volume's data on one node) with a new one that a move or a restore fills. Tasks mount only
+/// active copies; a replaced copy is stale, and keeps its data. A hold locks the copies during the operation. Pure.
 /// </summary>
 internal static class VolumeSwitch
 {
     /// <summary>
-    /// Adds an incomplete copy under a free engine name. No task uses or adopts it, and
+    /// Adds an incomplete copy, under a name that is unused in the node's Docker engine. No task uses or adopts it, and
     /// <see cref="VolumeHolds.Release"/> deletes it. The caller creates it in the engine.
     /// </summary>
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
@@ -24,8 +24,8 @@ internal static class VolumeSwitch
     }
 
     /// <summary>
-    /// Makes the filled copy active in place of others, which become stale, and releases the holds of all of them.
-    /// Their users must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.
+    /// Makes the filled copy active in place of others, which become stale, and releases all their holds. It inherits
+    /// their data ID (lineage). Their tasks must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.
     /// </summary>
     /// <param name="replaced">the copies whose slots it takes over; an active copy on its own node is added</param>
     public static Volume Complete(VolumeDraft draft, Volume target, IEnumerable<Volume> replaced)
@@ -34,6 +34,7 @@ internal static class VolumeSwitch
             .DistinctBy(copy => copy.Key).ToArray();
         foreach (var copy in old)
             draft.Put(copy with { IsStale = true, Slots = [], Hold = null });
+        // Bound: all tasks that mount the name run on this node, as with a local PersistentVolume.
         var isBound = old.Any(copy => copy.IsBound)
             || (old.Length == 0 && !draft.CopiesOf(target.Name).Any(copy => copy.IsActive));
         return draft.Put(target with

@@ -2,9 +2,7 @@ using System.Net.Http.Headers;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// A registry's authentication challenge: <c>Bearer realm="https://…",service="…",scope="…"</c>, or <c>Basic</c>.
-/// </summary>
+/// <summary>A registry's challenge: <c>Bearer realm="https://…",service="…",scope="…"</c>, or <c>Basic</c>.</summary>
 /// <param name="Realm">the token server; null for Basic</param>
 internal sealed record Challenge(Uri? Realm, string Service, string Scope)
 {

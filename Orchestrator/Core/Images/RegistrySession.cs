@@ -4,14 +4,12 @@ using System.Text.Json;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>A response body and its media type.</summary>
 internal sealed record RegistryResponse(ReadOnlyMemory<byte> Body, string? Type);
 
 /// <summary>A series of requests to one registry. After an authentication challenge, a request is retried.</summary>
 internal sealed class RegistrySession(
     HttpMessageInvoker http, InsecureRegistries insecure, string registry, RegistryCredentials? credentials)
 {
-    /// <summary>The API host for docker.io images.</summary>
     private const string DockerHubHost = "registry-1.docker.io";
 
     /// <summary>In bytes, for a manifest, config or token. It is Docker's limit for manifests.</summary>

@@ -6,9 +6,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// The bearer token of a task with a service account: <c>swarmnet-task_TASK.ACCOUNT.EXPIRY.HMAC</c>. It is not stored.
-/// </summary>
+/// <summary>A task's service account token: <c>swarmnet-task_TASK.ACCOUNT.EXPIRY.HMAC</c>. It is not stored.</summary>
 public sealed record TaskToken(TaskId Task, string AccountId, DateTimeOffset ExpiresAt)
 {
     public const string Prefix = "swarmnet-task_";

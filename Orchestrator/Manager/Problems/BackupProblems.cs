@@ -19,7 +19,7 @@ internal static class BackupProblems
         return OfPolicies(catalog, now).Concat(others.OfType<Problem>());
     }
 
-    /// <param name="runs">the runs of one volume, oldest first</param>
+    /// <param name="runs">the backups and restores of one volume, oldest first</param>
     private static Problem? OfRestore(BackupRun[] runs, DateTimeOffset now)
     {
         // A successful restore resolves earlier failures, as does a backup in which the user accepts the current data.
@@ -27,6 +27,7 @@ internal static class BackupProblems
         var unresolved = runs.Reverse()
             .TakeWhile(run => run.Phase != BackupPhase.Succeeded || !(run.IsRestore || run.AcceptsData))
             .Where(run => run is { IsFirst: true, FailedIn: > BackupPhase.Preparing }).ToList();
+        // A failed import into the running database has changed its data, so that problem does not expire.
         var partial = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsNewCopy: false });
         var failed = partial ?? unresolved.Find(
             run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreReportPeriod);

@@ -14,9 +14,7 @@ internal sealed class FileSource(string path) : IDiscoverySource
         var addresses = new List<string>();
         var ignored = "";
         foreach (var (index, line) in text.Split('\n').Index())
-        {
             foreach (var entry in line.Split('#')[0].Split(Separators, StringSplitOptions.RemoveEmptyEntries))
-            {
                 try
                 {
                     var expanded = AddressList.Expand(entry, Defaults.ClusterPort);
@@ -28,8 +26,6 @@ internal sealed class FileSource(string path) : IDiscoverySource
                 {
                     ignored = ignored.Length > 0 ? ignored : $"line {index + 1}: {e.Message}";
                 }
-            }
-        }
         return Result(ignored);
 
         DiscoveredAddresses Result(string skipped) => new([.. addresses.Distinct(StringComparer.Ordinal)], skipped);

@@ -84,7 +84,7 @@ internal static class ListeningPorts
 
     private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Unmap(address));
 
-    /// <summary>The peer is in 169.254.0.0/18, which the kernel writes with its bytes reversed.</summary>
+    /// <summary>Proxies connect from 169.254.0.0/18, which the kernel writes in hex with its bytes reversed.</summary>
     private static bool IsFromProxy(string line) =>
         line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, var remote, ..]
         && remote.Split(':')[0].Replace(Ipv4Mapped, "", StringComparison.Ordinal)
@@ -101,7 +101,6 @@ internal static class ListeningPorts
         return state == SynReceived || hasQueuedData;
     }
 
-    /// <param name="filter">filters by socket state and queue sizes</param>
     private static IEnumerable<uint> PortsOf(IEnumerable<string> table, Func<string, string, bool> filter)
     {
         foreach (var line in table)

@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Images;
 
-/// <summary>Protects needed images of <c>swarmnet image push</c> from a prune, and detects removed ones.</summary>
-/// <param name="readUse">queries the leader; returns null if no leader responds</param>
+/// <summary>Protects needed images of <c>swarmnet image push</c> from Docker's prune, and detects removals.</summary>
+/// <param name="readUse">queries the leader for the images that services use; null if no leader responds</param>
 internal sealed partial class ImageGuard(
     AgentContext agent, NodeStorage storage, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)
 {
@@ -25,8 +25,10 @@ internal sealed partial class ImageGuard(
     /// <summary>Runs until cancelled. A node without pushed images sends no request.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        var images = storage.Images;
-        for (var mayHaveProtected = false; images is not null;)
+        if (storage.Images is not { } images)
+            return;
+        var mayHaveProtected = false; // if so, a round must succeed even after the last pushed image is gone
+        while (true)
         {
             if (images.Pushed.IsEmpty && !mayHaveProtected)
             {
@@ -38,7 +40,7 @@ internal sealed partial class ImageGuard(
         }
     }
 
-    /// <summary>The node leaves its cluster. Call it after the session has ended.</summary>
+    /// <summary>Ends all protection when the node leaves its cluster. Call it after the session has ended.</summary>
     /// <exception cref="RuntimeException">the engine does not respond</exception>
     public Task ReleaseAsync(CancellationToken ct) =>
         storage.Images is { Pushed.IsEmpty: false } images ? ProtectAsync(images, new(), ct) : Task.CompletedTask;

@@ -23,10 +23,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
 
     public Action RenewalsNeeded { get; set; } = static () => { };
 
-    /// <summary>
-    /// Without a lease, holds exclusive tasks in the Ready state until the leader responds. Call <see cref="Check"/>
-    /// after applying the result.
-    /// </summary>
+    /// <summary>Without a lease, keeps exclusive tasks Ready. Apply the result, then <see cref="Check"/>.</summary>
     public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(MustRun) || !_held.IsEmpty
         ? set with { Put = [.. set.Put.Select(Hold)] }
         : set;
@@ -74,6 +71,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         }
     }
 
+    /// <summary>The task is exclusive and may be running, and is neither deleted (dropped) nor fenced yet.</summary>
     private static bool IsExclusive(TaskRecord task) => task is { Dropped: false, Fenced.Length: 0 }
         && !task.Status.State.IsTerminal()
         // After a crash, the saved state may lag behind the actual state.
@@ -81,7 +79,8 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
             || (task.Status.State >= TaskState.Starting
                 && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels)));
 
-    private static bool MustRun(Assignment assigned) => assigned.Desired is > TaskState.Ready and <= TaskState.Complete
+    private static bool MustRun(Assignment assigned) =>
+        assigned.Desired is > TaskState.Ready and <= TaskState.Complete
         && ServiceOptions.Exclusive.Read(assigned.ServiceLabels);
 
     [LoggerMessage(Level = LogLevel.Warning,

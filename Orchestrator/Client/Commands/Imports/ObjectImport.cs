@@ -5,7 +5,10 @@ using Orchestrator.Client.Commands.Secrets;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Carries out an <see cref="ObjectPlan"/>. All secrets are read before anything is created.</summary>
+/// <summary>
+/// Imports node labels, networks, configs and secrets from a Docker swarm. Swarm's API never returns a secret's data,
+/// so it comes from a file or from a temporary "reader" service. All secrets are read before anything is created.
+/// </summary>
 internal static class ObjectImport
 {
     /// <param name="others">further findings, which also stop the import if they block or are not accepted</param>
@@ -53,7 +56,7 @@ internal static class ObjectImport
         }
     }
 
-    /// <summary>An update with the same labels changes nothing, and is refused if the data differs.</summary>
+    /// <summary>Compares existing secrets with their files: a no-op update is refused if the data differs.</summary>
     private static async Task<List<ImportFinding>> DifferingAsync(
         ImportRun import, ImportState state, Dictionary<string, byte[]> files, CancellationToken ct)
     {

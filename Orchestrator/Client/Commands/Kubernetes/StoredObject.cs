@@ -7,7 +7,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>An applied object. It is kept as a config, so that later commands can translate it again. Pure.</summary>
+/// <summary>An applied Kubernetes object, kept as a config so that later commands can translate it. Pure.</summary>
 /// <param name="Origin"><c>Kind/name</c></param>
 internal sealed record StoredObject(string Origin, TaskFileDto Config)
 {

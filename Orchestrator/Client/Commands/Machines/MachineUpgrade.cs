@@ -157,7 +157,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         }
     }
 
-    /// <summary>Waits until one systemd invocation of the daemon has stayed healthy long enough.</summary>
+    /// <summary>Waits until the daemon stays healthy without a restart, which changes its systemd invocation.</summary>
     /// <returns>the running version</returns>
     private async Task<string> WaitHealthyAsync(
         Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
@@ -166,13 +166,13 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         var version = _versions.GetValueOrDefault(machine);
         var isSameVersion = version is null || version == before.ServerVersion;
         var minHealthy = plan is { Node: not null, IsManager: false } && isSameVersion ? ReconnectTime : HealthyTime;
-        var (healthyRun, since) = ("", 0L);
+        var (healthyInvocation, since) = ("", 0L);
         await machine.WaitAsync("come back healthy", timeout + minHealthy, async () =>
         {
-            var lastRun = healthyRun;
-            healthyRun = ""; // any problem resets the timer
-            var thisRun = (await machine.Shell.RunAsync("query systemd", ["invocation"], ct)).Trim();
-            if (thisRun.Length == 0)
+            var previous = healthyInvocation;
+            healthyInvocation = ""; // each early return reports a problem, and so resets the timer
+            var invocation = (await machine.Shell.RunAsync("query systemd", ["invocation"], ct)).Trim();
+            if (invocation.Length == 0)
                 return "the service is not active";
             var info = await machine.Api.GetInfoAsync(ct);
             version ??= info.ServerVersion;
@@ -185,7 +185,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
             var node = plan.Node is null ? null : await NodeHealth.FindAsync(cluster!, plan.Node.Id, ct);
             if (UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, version, info.Swarm, node) is { } problem)
                 return problem;
-            (healthyRun, since) = (thisRun, thisRun == lastRun ? since : clock.GetTimestamp());
+            (healthyInvocation, since) = (invocation, invocation == previous ? since : clock.GetTimestamp());
             return clock.GetElapsedTime(since) >= minHealthy ? null : "the daemon keeps restarting or disconnecting";
         }, ct);
         return version!;

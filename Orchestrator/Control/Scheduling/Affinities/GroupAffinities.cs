@@ -2,7 +2,10 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>The affinities and anti-affinities of a group of tasks.</summary>
+/// <summary>
+/// The affinities and anti-affinities of a group of identical pending tasks. A node has a match if it, or its topology
+/// domain, matches a term. Nodes are identified by <see cref="Candidate.Index"/>.
+/// </summary>
 internal sealed class GroupAffinities
 {
     private static readonly List<int> NoNodes = [];
@@ -37,7 +40,7 @@ internal sealed class GroupAffinities
         }
     }
 
-    /// <summary>The nodes that rank differently from a node without any match.</summary>
+    /// <summary>Nodes without a match all rank alike. These are the exceptions, which are ranked one by one.</summary>
     public IEnumerable<int> DistinctNodes() =>
         _terms.Where(AffectsRank).SelectMany(term => term.DistinctNodes(_index!));
 

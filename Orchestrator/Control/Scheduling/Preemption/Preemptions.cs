@@ -8,13 +8,14 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
 /// <summary>
-/// Preempts tasks for pending ones. Prefers the node with the fewest victims, then with the lowest victim priority.
-/// Stopping tasks count as gone, so the same capacity is not freed twice. A claim reserves the freed capacity for one
-/// pending task during a decision.
+/// Priority preemption for one scheduling run. Prefers the node with the fewest victims, then with the lowest victim
+/// priority. Stopping tasks count as gone, so the same capacity is not freed twice. A claim reserves freed capacity for
+/// one pending task until the run ends. A candidate is a node, an occupant is a task that holds resources on it, and a
+/// queue is a namespace under fair-share scheduling.
 /// </summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
-    /// <summary>Limits the claims per decision; the next decision continues.</summary>
+    /// <summary>Limits the claims per run; the next run continues.</summary>
     private const int MaxClaims = 64;
 
     private readonly NodeOccupants _occupants = new(state);
@@ -68,7 +69,10 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             _protected.Add((candidate, service));
     }
 
-    /// <summary>Prefers a node where victims are already stopping for this task, then the cheapest plan.</summary>
+    /// <summary>
+    /// Prefers a node where victims are already stopping for this task, then the cheapest plan within the disruption
+    /// budgets. A budget is exceeded only as a last resort.
+    /// </summary>
     private EvictionPlan? BestOf(List<EvictionPlan> plans, ServiceTask task)
     {
         if (plans.Count == 0)
@@ -97,8 +101,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     }
 
     /// <summary>
-    /// With queues, a preemption entitles its task to the capacity. The plan must therefore not count on capacity that
-    /// another queue frees for its own restarts and updates.
+    /// The node's usage without its stopping tasks. With queues, a preemption entitles its task to the capacity, so the
+    /// plan must not count on capacity that another queue frees for its own restarts and updates.
     /// </summary>
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         UsageWithout(candidate, leaving => !preemptor.AreQueuesEnabled
@@ -153,7 +157,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return fits;
     }
 
-    /// <summary>Marks the plan's victims, and keeps the capacity for the task during this decision.</summary>
+    /// <summary>Marks the plan's victims, and keeps the capacity for the task during this run.</summary>
     /// <param name="reason">the eviction reason that is stored on the victims</param>
     public void Apply(Preemptor preemptor, EvictionPlan plan, ServiceTask task, string reason)
     {
@@ -187,7 +191,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             _claimed[preemptor.Group.Request.Service].Add(candidate);
     }
 
-    /// <summary>Queues serve a group in slices, and each slice must respect the claims of those before it.</summary>
+    /// <summary>Queues schedule a group in batches, and each batch must respect the claims of earlier ones.</summary>
     public void AddClaimsTo(GroupNodes group)
     {
         if (_claimed.TryGetValue(group.Request.Service, out var nodes))

@@ -1,16 +1,17 @@
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>
-/// Tracks the tasks ("sources") whose network or volumes a task group shares. Each task of the group ("sharer") goes
-/// to a node that has a source for every dependency, and picks the least shared ones. A node whose sources already
-/// have their fair share is used only if no further source is pending.
+/// Places identical tasks that use the network or volumes of another service's task, like Docker's
+/// <c>--network container:</c> and <c>--volumes-from</c>. Each of them (a sharer) goes to a node that has such a task
+/// (a source) for every dependency, and picks the least shared ones. A node whose sources already have their even share
+/// of sharers is used only if no further source is pending.
 /// </summary>
 internal sealed class GroupDependencies
 {
     private readonly ImmutableArray<Sources> _all;
     private readonly Dictionary<TaskId, int> _sharers = [];
 
-    /// <param name="own">the non-leaving tasks of the group's service and revision</param>
+    /// <param name="own">the tasks of the group's service and revision that are not leaving</param>
     public GroupDependencies(IEnumerable<Sources> all, IEnumerable<ServiceTask> own)
     {
         _all = [.. all];
@@ -38,7 +39,7 @@ internal sealed class GroupDependencies
         return null;
     }
 
-    /// <summary>Whether all of some dependency's sources on the node already have their fair share.</summary>
+    /// <summary>Whether all of some dependency's sources on the node already have their even share.</summary>
     public bool IsFull(Candidate candidate)
     {
         foreach (var sources in _all)
@@ -76,9 +77,7 @@ internal sealed class GroupDependencies
         return chosen;
     }
 
-    /// <summary>
-    /// Lower is better. Sources below their fair share come first. Leaving and repeatedly failing ones are avoided.
-    /// </summary>
+    /// <summary>Lower is better: prefers sources below their even share, and avoids evicted or failing ones.</summary>
     private (bool IsFull, bool Leaves, bool IsOutdated, bool Fails, int Sharers, int Slot, string Id) SourceRank(
         ServiceTask task, Sources sources) => (
         SharersOf(task) >= sources.MaxSharers, task.Eviction is not null,
@@ -104,7 +103,7 @@ internal sealed record Sources(Dependency Dependency, Service? Service)
 {
     private static readonly List<ServiceTask> NoTasks = [];
 
-    /// <summary>The fair share: the group's tasks per source, rounded up.</summary>
+    /// <summary>The even share: the group's tasks per source, rounded up.</summary>
     public int MaxSharers { get; init; }
 
     /// <summary>Some of the service's tasks are still unassigned.</summary>

@@ -14,9 +14,7 @@ public readonly record struct HeartbeatTimeouts(TimeSpan Heartbeat, TimeSpan Sus
 
     private const int MinDown = 2;
 
-    /// <summary>
-    /// More heartbeats would dominate an idle leader's work, so large clusters use a longer period than configured.
-    /// </summary>
+    /// <summary>More would dominate an idle leader's work, so large clusters lengthen the configured period.</summary>
     private const int MaxHeartbeatsPerSecond = 250;
 
     /// <param name="spec">null if the cluster has no settings yet</param>

@@ -18,10 +18,7 @@ public enum StartCondition
 /// <param name="Service">name or id</param>
 public readonly record struct StartAfter(string Service, StartCondition Condition);
 
-/// <summary>
-/// Parses the services that tasks wait for before they start:
-/// <c>swarmnet.depends-on=SERVICE[:started|:healthy|:completed],…</c>
-/// </summary>
+/// <summary>Parses start dependencies: <c>swarmnet.depends-on=SERVICE[:started|:healthy|:completed],…</c></summary>
 public static class StartOrder
 {
     public const int MaxServices = 16;

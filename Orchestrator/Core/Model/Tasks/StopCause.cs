@@ -31,7 +31,7 @@ public enum StopCause
     /// <summary>The node no longer has the resources that its tasks have reserved.</summary>
     Capacity = 9,
 
-    /// <summary>For a task of higher priority, or for a queue's guarantee.</summary>
+    /// <summary>For a task of higher priority, or for another namespace's guaranteed capacity.</summary>
     Preemption = 10,
 
     MemoryPressure = 11,
@@ -60,6 +60,6 @@ public enum StopCause
     /// <summary>A move or restore has already taken the task out of service, and now needs a new container.</summary>
     VolumeSwitch = 20,
 
-    /// <summary>Its copy of a volume is no longer the current one.</summary>
+    /// <summary>The volume that it mounts on its node was replaced, and no longer has the current data.</summary>
     OutdatedCopy = 21,
 }

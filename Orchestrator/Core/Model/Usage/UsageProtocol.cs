@@ -5,8 +5,7 @@ namespace Orchestrator.Core.Model;
 /// <summary>The usage of a task, a service or a node. Rates are averages since the previous sample.</summary>
 /// <param name="Cpu">in cores</param>
 /// <param name="Memory">in bytes, without reclaimable file cache</param>
-/// <param name="NetworkIn">in bytes per second</param>
-/// <param name="NetworkOut">in bytes per second</param>
+/// <param name="NetworkIn">in bytes per second, like <paramref name="NetworkOut"/></param>
 [MessagePackObject]
 public readonly record struct UsageRates(
     [property: Key(0)] double Cpu,

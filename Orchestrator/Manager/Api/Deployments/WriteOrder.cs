@@ -6,8 +6,9 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>
-/// Finds an order in which all writes of a deployment are accepted, by trying them on a scratch cluster. Changes run
-/// before removals (pruning). A removal moves forward only if a change is refused without it.
+/// Finds an order in which all API writes of a deployment are accepted, by a dry run on a private copy of the cluster
+/// state. Changes run before removals (pruning), unless a change is refused without a removal. Writes are identified
+/// by their index.
 /// </summary>
 internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<DeploymentWrite> writes)
 {
@@ -18,7 +19,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     /// <summary>By write index, the error of each write whose last attempt was refused.</summary>
     public IReadOnlyDictionary<int, ApiException> Refusals => _refusals;
 
-    /// <summary>A pruned service releases the routes that other services need, and is not removed first.</summary>
+    /// <summary>If a change needs a pruned service's HTTP routes, frees them instead of removing it early.</summary>
     public bool ReleasesRoutes { get; init; }
 
     /// <summary>Leaves the result of the deployment in the scratch cluster.</summary>
@@ -32,12 +33,12 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
             blocked = await RunAllAsync(blocked, ct);
         if (blocked.Count > 0 && (removals.Count == 0 || !await UnblockAsync(blocked, removals, ct)))
             return null;
-        var (undo, changes) = (scratch.Checkpoint(), _order.Count);
+        var (undo, pruningStart) = (scratch.Checkpoint(), _order.Count);
         var refused = await RunAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
         _undoPruning = () =>
         {
             undo();
-            return _order[changes..];
+            return _order[pruningStart..];
         };
         return refused.Count == 0 ? _order : null;
     }
@@ -75,10 +76,10 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         }
     }
 
-    /// <param name="removals">the removals that had to run early are taken out of this list</param>
+    /// <summary>Runs the blocked changes, each after the removals it needs. Those leave the removals list.</summary>
     private async Task<bool> UnblockAsync(List<int> blocked, List<int> removals, CancellationToken ct)
     {
-        // With everything pruned, the remaining refusals are final, and the order of the other writes is known.
+        // Trial: with everything pruned, the remaining refusals are final, and the order of the changes is known.
         var undo = Checkpoint();
         var refused = await RunAllAsync(removals, ct);
         var start = _order.Count;
@@ -86,6 +87,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
             return false;
         var order = _order[start..];
         undo();
+        // Replay in that order, and prune only when a change is refused.
         foreach (var index in order)
             while (!await TryAsync(index, ct))
             {
@@ -123,7 +125,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     private async Task<bool> TryAsync(int index, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
-        // A plugin reviews only the spec, which no other write changes.
+        // An admission plugin reviews only the spec, which no other write changes, so its refusal is final.
         if (_refusals.GetValueOrDefault(index)?.Code == ErrorCodes.AdmissionRefused)
             return false;
         var undo = Checkpoint();

@@ -84,7 +84,7 @@ public sealed record GroupFacts
 {
     public int Voters { get; init; }
 
-    /// <summary>The number of reachable voters, including this one.</summary>
+    /// <summary>Reachable voters, including this one.</summary>
     public int Reachable { get; init; }
 
     public bool HasLeader { get; init; }
@@ -100,7 +100,6 @@ public sealed record PeerFacts
 {
     public required string Address { get; init; }
 
-    /// <summary>Whether this host can reach the peer.</summary>
     public bool IsReachable { get; init; }
 
     /// <summary>Why the peer is unreachable; empty if unknown.</summary>

@@ -28,7 +28,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
         }
     }
 
-    /// <summary>A manager's own socket shows all nodes. Every other socket shows this host.</summary>
+    /// <summary>A manager's swarmnet API reaches all nodes' engines. Any other socket reaches only this host.</summary>
     public EngineView For(HttpContext http)
     {
         if (http.Request.Headers.Via.Contains(NodeEngine.Via))

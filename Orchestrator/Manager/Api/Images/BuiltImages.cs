@@ -13,7 +13,7 @@ internal static class BuiltImages
 {
     private static readonly Permission PushAny = new(Verb.Create, "image");
 
-    /// <summary>A caller who may not push for the whole cluster can push only <see cref="PrivateImages"/>.</summary>
+    /// <summary>Authorizes a push. Without the cluster-wide permission, only <see cref="PrivateImages"/>.</summary>
     public static void RequirePush(ManagerContext manager, ImageName image)
     {
         if (manager.Caller.Has(PushAny))
@@ -25,7 +25,7 @@ internal static class BuiltImages
             manager.Require(PushAny, "this cluster restricts registries, so push the image to an allowed registry");
         // An older manager would let other namespaces run the image.
         ClusterFormat.Require(manager, Formats.DataSafety, "private images");
-        // These services may get the image from a deploy webhook, or from another user's update.
+        // The caller must control these services: a deploy webhook or another user's update may give them the image.
         var repository = PrivateImages.RepositoryOf(image.Text);
         foreach (var service in state.Services.Values)
             if (service.Spec.Template.AllImages().Any(used => PrivateImages.RepositoryOf(used) == repository))

@@ -48,8 +48,8 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var explanation = ExplainMapper.Write(
             state, service, waiting, new Explainer(state, Now, usage).Explain(revision),
             FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
-        if (revision.Spec.Template.HasMounts()
-            && (explanation.Next.Fitting > 0 || (waiting is null && HasTaskOnLiveNode(state, service))))
+        var canReachData = explanation.Next.Fitting > 0 || (waiting is null && HasTaskOnLiveNode(state, service));
+        if (revision.Spec.Template.HasMounts() && canReachData)
             OmitVolumeAdvice(explanation.Next);
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
         explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];

@@ -1,11 +1,14 @@
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Tracks the network updates that one session has sent, and which of them the node has applied.</summary>
+/// <summary>
+/// Sends one node the changes of the cluster's route table, and tracks which version it has applied. Each update is a
+/// <see cref="NetworkSet"/> with a sequence number: first the full state, then deltas.
+/// </summary>
 internal sealed class SessionNetworks
 {
     private readonly Lock _gate = new();
 
-    /// <summary>Unacknowledged sets, each with the version of the table that it was built from.</summary>
+    /// <summary>Unacknowledged updates, each with the version of the table that it was built from.</summary>
     private readonly Queue<SentRoutes> _sent = new();
     private RouteView _view = RouteView.Empty;
     private ulong _number;
@@ -22,7 +25,6 @@ internal sealed class SessionNetworks
         }
     }
 
-    /// <summary>Whether the table is newer than the one that was compared last.</summary>
     public bool IsBehind(RouteTable table)
     {
         lock (_gate)
@@ -31,7 +33,7 @@ internal sealed class SessionNetworks
 
     /// <param name="self">the session's node</param>
     /// <param name="hasGateway">its agent reports <see cref="AgentAbilities.Gateway"/></param>
-    /// <returns>the next set to send; null if there is nothing to send</returns>
+    /// <returns>the next update; null if there is nothing to send</returns>
     public NetworkSet? Next(RouteTable table, Node self, bool hasGateway = true)
     {
         lock (_gate)

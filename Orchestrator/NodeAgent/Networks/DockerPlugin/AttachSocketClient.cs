@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
-/// The helper's request to the daemon when a standalone container joins or leaves a network: one line of JSON on the
-/// daemon's socket. Either <see cref="Join"/> or <see cref="Leave"/> is set.
+/// Sent by the Docker network driver, which runs in a helper process, when a standalone container joins or leaves a
+/// network: one line of JSON on the daemon's socket. Either <see cref="Join"/> or <see cref="Leave"/> is set.
 /// </summary>
 /// <param name="Join">the engine's ID of the joining endpoint</param>
 /// <param name="Leave">the ID of the leaving endpoint; also sent for tasks; not retried if the daemon is down</param>

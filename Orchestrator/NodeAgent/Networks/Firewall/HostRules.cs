@@ -11,18 +11,16 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// hooks, so no packet sees a partial set.
 /// </summary>
 /// <remarks>
-/// A late or out-of-window packet from a client is not translated (see <see cref="RouterRules"/>), and the host would
-/// respond to it with a reset, so it is dropped. External packets are also dropped if addressed to the router itself,
-/// or to a loopback address, which NAT (the engine's too) would translate before the kernel checks it.
-/// <para>
-/// Firewalls such as ufw-docker recognize traffic to containers by its private destination, but the router's addresses
-/// are not private. So <c>alias</c> moves the destination to the end of Docker's default subnet just before iptables'
-/// <c>FORWARD</c> chain, and <c>unalias</c> restores it just after. Routing and conntrack never see the alias.
-/// </para>
-/// <para>
-/// A task must not send a frame of the routers' own VXLAN network, which would enter any cluster network. The chain
-/// <c>frames</c> recognizes one by its header, whatever the port.
-/// </para>
+/// The chain <c>up</c> applies DNAT to incoming (<c>arrive</c>) and local (<c>own</c>) packets; <c>leave</c> does SNAT.
+/// <c>late</c> drops a client's late or out-of-window packet: it is not translated (see <see cref="RouterRules"/>), so
+/// the host would respond with a reset. It also drops external packets to a loopback address, which NAT (the engine's
+/// too) would translate before the kernel checks it. <c>onward</c> drops those that are addressed to the router itself.
+/// <para>Firewalls such as ufw-docker recognize traffic to containers by its private destination, but the router's
+/// addresses are not private. So <c>alias</c> moves the destination to the end of Docker's default subnet just before
+/// iptables' <c>FORWARD</c> chain, and <c>unalias</c> restores it just after. Routing and conntrack never see the
+/// alias.</para>
+/// <para>A task must not send a frame of the routers' own VXLAN network, which would enter any cluster network. The
+/// chain <c>frames</c> recognizes one by its header, whatever the port.</para>
 /// </remarks>
 internal static class HostRules
 {

@@ -8,11 +8,12 @@ using Orchestrator.NodeAgent.Networks.Policies;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// Connects containers and processes to networks. The state is only in the kernel: an interface in the router, whose
-/// alias is its <see cref="Attachment"/>, and the router's sets, which <see cref="RepairAsync"/> reconciles.
+/// Connects containers and processes to overlay networks, by veth pairs that end in the router: the node's network
+/// namespace for overlay traffic. The only state is in the kernel: each interface's alias is its serialized
+/// <see cref="Attachment"/>, and <see cref="RepairAsync"/> derives the router's nftables sets from the interfaces.
 /// </summary>
 /// <param name="router">path of the router's network namespace</param>
-/// <param name="host">a process in the host's network namespace, where the engine takes interfaces from</param>
+/// <param name="host">a PID in the host's network namespace, where the Docker engine takes interfaces from</param>
 public sealed class Connector(NetworkPrograms programs, string router, int host) : IDisposable
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
@@ -90,10 +91,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     /// <summary>Disconnects the task's process from all its networks, if it has any.</summary>
     public Task LeaveAsync(TaskId task, CancellationToken ct) => LeaveAllAsync(VethPair.OuterName(task), ct);
 
-    /// <summary>
-    /// Reconciles the router's sets with the existing interfaces. An interface disappears without notice when the
-    /// engine crashes or a process exits.
-    /// </summary>
+    /// <summary>Reconciles the sets: an engine crash or a process exit deletes interfaces without notice.</summary>
     public async Task RepairAsync(CancellationToken ct)
     {
         Task repair;
@@ -120,7 +118,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
             await programs.RunAsync(router, Nft, changes, CancellationToken.None);
     }
 
-    /// <summary>Completes a partially created pair, or recreates it if that fails.</summary>
+    /// <summary>Creates the pair. On failure, completes the partial pair; if that fails too, recreates it.</summary>
     private async Task CreateAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
     {
         if (await TryAsync(exists: false) is null || await TryAsync(exists: true) is null)

@@ -55,5 +55,4 @@ internal static class DataTransport
     }
 }
 
-/// <summary>A node's VXLAN endpoint.</summary>
 internal sealed record DataEndpoint(IPAddress Address, int Port);

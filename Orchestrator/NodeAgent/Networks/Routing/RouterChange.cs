@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The commands that move the router from one <see cref="RouterState"/> to another, in order.</summary>
+/// <summary>The commands, in order, that update the router: the node's network namespace for overlay traffic.</summary>
 /// <param name="Forwarding">for <c>bridge -batch</c></param>
 /// <param name="Routes">for <c>ip -batch</c>: addresses that connections may soon go to</param>
 /// <param name="Rules">for <c>nft -f</c>: one transaction</param>
@@ -55,6 +55,7 @@ internal sealed record RouterChange(
 
     private static bool IsOfNetwork(string chain) => chain.StartsWith("net_", StringComparison.Ordinal);
 
+    /// <summary>The DNAT chains of virtual IPs, published ports, host ports and former tasks' addresses.</summary>
     private static bool IsOfServices(string chain) =>
         chain.Split('_', 2)[0] is "vip" or "pub" or "here" or "former" && chain.Contains('_', StringComparison.Ordinal);
 

@@ -2,10 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Caches the IDs of this cluster's containers, so that the ownership check needs no engine call.
-/// Each full listing replaces the set, which bounds its size.
-/// </summary>
+/// <summary>Caches this cluster's container IDs, so that the ownership check needs no engine call.</summary>
 internal sealed class OwnedContainers
 {
     /// <summary>By id: whether the container is known to have joined all of its networks.</summary>
@@ -21,7 +18,7 @@ internal sealed class OwnedContainers
 
     public void Remove(string id) => _ids.TryRemove(id, out _);
 
-    /// <summary>An ID added concurrently may be lost; its ownership is then checked again.</summary>
+    /// <summary>Each full listing bounds the size. A concurrently added ID may be lost, and is rechecked.</summary>
     public void Replace(IEnumerable<string> ids) => _ids = new ConcurrentDictionary<string, bool>(
         ids.Select(id => KeyValuePair.Create(id, IsComplete(id))));
 }

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 /// <param name="IsRemoteSiteDown">at least one site whose tasks were all on other nodes is down</param>
 internal readonly record struct SiteReachability(bool AreAllDown, bool IsRemoteSiteDown);
 
-/// <summary>Connects to the tasks of a configuration that may be outdated.</summary>
+/// <summary>Without contact to the managers, tests whether the proxy's last known tasks accept connections.</summary>
 internal sealed class BackendProbe(TimeProvider time)
 {
     /// <summary>Allows one retransmission of a lost SYN.</summary>
