@@ -8,7 +8,7 @@ internal sealed record LineStyle(bool Bars, bool Colour, int MaxSlots, int Width
     public static LineStyle Plain { get; } = new(false, false, 20, 0);
 }
 
-/// <summary>Renders a service's progress as lines of text. Pure.</summary>
+/// <summary>Renders the progress of a rollout, like <c>docker service update</c>. A slot is a replica. Pure.</summary>
 internal static class ProgressLines
 {
     private const int BarWidth = 40;
@@ -28,6 +28,7 @@ internal static class ProgressLines
         List<string> lines = [$"overall progress: {progress.Done} out of {progress.Total} {noun}"];
         if (service.UpdateState is "rollback_started")
             lines.Add($"rollback: {service.UpdateMessage}");
+        // The update waits for a job, has a canary analysis, or has no task that ran the new version.
         if (service.IsHeld || service.IsAnalyzed || service.IsUnverified)
             lines.Add(service.UpdateMessage);
         var width = progress.Slots.Count == 0 ? 0 : progress.Slots.Max(slot => slot.Label.Length);

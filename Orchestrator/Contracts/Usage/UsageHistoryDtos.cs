@@ -2,8 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>The usage of a service or node. Value i covers one step from Start + i × StepSeconds; null is a gap.
-/// </summary>
+/// <summary>A service's or node's usage. Value i covers one step from Start + i × StepSeconds; null is a gap.</summary>
 public sealed record UsageHistoryDto
 {
     public DateTimeOffset Start { get; set; }

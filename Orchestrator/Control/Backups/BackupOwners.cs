@@ -1,8 +1,8 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The IDs that tag the snapshots of this cluster and of the clusters that it was restored from, its originals. Each
-/// cluster restore (a fork) adds one. A rehearsal is a test restore beside the running original. Pure.
+/// Identifies the cluster that took a restic snapshot, by the ID in its tags. Restoring a cluster from a backup (a
+/// fork) creates a new ID, so a cluster has a lineage: the IDs of its ancestors, then its own. Pure.
 /// </summary>
 public sealed class BackupOwners(Cluster cluster)
 {
@@ -16,14 +16,14 @@ public sealed class BackupOwners(Cluster cluster)
 
     public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.OwnerOf(snapshot) == CurrentId;
 
-    /// <returns>the owner's position from 1, the first original, up to this cluster; 0 for any other cluster</returns>
+    /// <returns>the position in the lineage, from 1 for the oldest ancestor; 0 for any other cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ids, SnapshotNames.OwnerOf(snapshot)) + 1;
 
-    /// <summary>This cluster cannot know whether that restore was a recovery or a rehearsal.</summary>
+    /// <summary>A restored cluster outside the lineage took it. That may have been a recovery or only a test.</summary>
     public bool IsOfUnrelatedFork(ResticSnapshot snapshot) => RankOf(snapshot) == 0
         && SnapshotNames.OwnerOf(snapshot)?.StartsWith(ForkPrefix, StringComparison.Ordinal) == true;
 
-    /// <summary>An original took the snapshot after its restore, so two clusters continue the same data.</summary>
+    /// <summary>An ancestor took the snapshot after the fork, so two clusters continue the same data.</summary>
     public bool HasDiverged(ResticSnapshot snapshot)
     {
         var rank = RankOf(snapshot);

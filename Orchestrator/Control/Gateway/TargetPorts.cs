@@ -5,7 +5,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Infers the port of a task that receives the requests for domains without <c>=PORT</c>. Pure.</summary>
+/// <summary>
+/// Infers the port, like a Service's targetPort, for a domain (an HTTP ingress route) without <c>=PORT</c>. A port is
+/// declared in the spec, detected by the node from the image or open sockets, or cached from earlier tasks. Pure.
+/// </summary>
 public static class TargetPorts
 {
     /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
@@ -84,6 +87,7 @@ public static class TargetPorts
                 return declared;
             return task.Status.Detected is null ? CachedPort(state, service, task.Revision) : Detected(state, task);
         }
+        // For a task of an older revision, that revision's spec takes precedence over the current one.
         var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
         int[] candidates =
         [
@@ -94,10 +98,10 @@ public static class TargetPorts
     }
 
     /// <summary>An update may change a program and its port together, so old tasks keep their ports.</summary>
-    /// <returns>only for the routes whose own port or protocol would be wrong</returns>
+    /// <returns>overrides for the routes whose current port or TLS setting would be wrong for this task</returns>
     public static ImmutableArray<RouteTarget> TargetsOf(StateSnapshot state, Service service, ServiceTask task)
     {
-        // Former routes have the ports of an earlier version.
+        // Former routes, which the service serves until another one is ready, have the ports of an earlier version.
         if ((task.Revision == service.TemplateRevision && service.FormerRoutes is null)
             || !GatewayOptions.Domains.IsSet(service.Spec))
             return [];
@@ -112,8 +116,8 @@ public static class TargetPorts
             if (Counterpart(route, routes, earlierRoutes) is not { } old)
                 continue;
             var (port, usesTls) = (old.Port > 0 ? old.Port : inferred, UsesTls(earlier, old));
-            if (port > 0 && (port != (route.Port > 0 ? route.Port : Of(state, service, task))
-                || usesTls != UsesTls(service.Spec, route)))
+            var currentPort = route.Port > 0 ? route.Port : Of(state, service, task);
+            if (port > 0 && (port != currentPort || usesTls != UsesTls(service.Spec, route)))
                 targets.Add(new() { Host = route.Host, Path = route.Path, Port = port, UsesTls = usesTls });
         }
         return targets.ToImmutable();
@@ -137,10 +141,7 @@ public static class TargetPorts
         return named ?? (haveOnePort ? earlier[0] : null);
     }
 
-    /// <summary>
-    /// The ports on which any running replica of the task's revision listens. Replicas that were observed at different
-    /// points of their start therefore get the same port.
-    /// </summary>
+    /// <summary>Of all running replicas of the revision, so that those seen early in their start agree.</summary>
     private static IEnumerable<int> Listening(StateSnapshot state, ServiceTask task) =>
         ListeningByRevision.GetValue(state.TasksOf(task.ServiceId), static tasks => tasks.Values
             .Where(t => t.Status.State == TaskState.Running)

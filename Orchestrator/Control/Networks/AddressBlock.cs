@@ -7,7 +7,6 @@ namespace Orchestrator.Control.Networks;
 
 /// <summary>A CIDR block: a subnet, or a part of one.</summary>
 /// <param name="First">the network address as a number</param>
-/// <param name="Prefix">the prefix length in bits</param>
 public readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsIpv6)
 {
     public string Family => IsIpv6 ? "IPv6" : "IPv4";

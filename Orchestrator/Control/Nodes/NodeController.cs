@@ -28,7 +28,7 @@ public sealed class NodeController : IController
         });
     }
 
-    /// <summary>The policy decides whether a drain keeps the service's tasks until their volumes have moved.</summary>
+    /// <summary>The volume failover policy decides whether a drain keeps tasks until their volumes move.</summary>
     private static IEnumerable<string> AfterFailoverChange(ServiceId id, StateSnapshot now, StateSnapshot before) =>
         before.Service(id) is null || VolumeFailover.Of(now, id) == VolumeFailover.Of(before, id)
             ? []
@@ -46,7 +46,7 @@ public sealed class NodeController : IController
     {
         if (context.State.Node(new NodeId(key)) is not { } node)
             return new ControllerDecision([], null);
-        var gate = new AvailabilityGate(context.State, context.Now);
+        var gate = new AvailabilityGate(context.State, context.Now); // enforces disruption budgets
         var unfit = UnfitTasks.Find(context.State, node);
         var evictions = new List<Change>();
         foreach (var (task, cause, reason) in unfit)
@@ -75,7 +75,7 @@ public sealed class NodeController : IController
         if (node.Spec.Availability != Availability.Drain)
             return kept;
         var reason = $"node {node.Description.Hostname} is drained";
-        // A global service's task needs the mark only to count the deadline that may override its budget.
+        // A global task (pinned to its node) needs the mark only for the deadline that overrides its disruption budget.
         return tasks.Where(task => task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
                 && (task.PinnedNode is null || NodeFitness.IsProtected(context.State, task))
                 && NodeFitness.IsDrained(context.State, task))

@@ -9,9 +9,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Nodes;
 
 /// <summary>
-/// Decides whether a task can stay on its node. A fenced node has stopped its exclusive tasks after losing contact. A
-/// budget is a disruption budget. A sharer uses the network or volumes of another task, its owner. Only the tasks of
-/// global services and global jobs have a pinned node.
+/// Decides whether a task must leave a node that is down or drained. "Budget" means disruption budget, like a
+/// PodDisruptionBudget. Tasks of global services and global jobs are pinned to their node, like DaemonSet pods.
 /// </summary>
 public static class NodeFitness
 {
@@ -19,7 +18,7 @@ public static class NodeFitness
     public static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is not { IsDown: false };
 
-    /// <summary>An unreachable node has not fenced the task and may still run it beside a replacement.</summary>
+    /// <summary>The task must never run twice, but its unreachable node may not have stopped (fenced) it.</summary>
     public static bool MayStillRun(StateSnapshot state, ServiceTask task)
     {
         if (PodIdentity.AwaitsNode(state, task))
@@ -29,10 +28,7 @@ public static class NodeFitness
         return isUnfenced && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
     }
 
-    /// <summary>
-    /// The task must be replaced now: its node is lost, or its drain deadline has passed. A task that is pinned to one
-    /// node waits for that node to return.
-    /// </summary>
+    /// <summary>Its node is lost, or its drain deadline has passed. A pinned task waits for a lost node.</summary>
     internal static bool MustLeave(TaskPlan plan, ServiceTask task)
     {
         if (MayStillRun(plan.State, task))
@@ -49,6 +45,7 @@ public static class NodeFitness
     internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
+        // Jobs (Run > 0) never wait.
         if (task is not { Run: 0, Status.State: TaskState.Running } || !IsDrained(state, task))
             return false;
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
@@ -61,8 +58,8 @@ public static class NodeFitness
     }
 
     /// <summary>
-    /// Whether a drain must not simply stop the task. Either it or a sharer restores a database dump, or one of them
-    /// has a budget or is a database cluster member, and one of them has data that keeps it on the node.
+    /// Whether a drain must not simply stop the task: it or a sharer (a task that uses its network or volumes) restores
+    /// a database dump; or one of them has a budget or database peers, and one has data that keeps it on the node.
     /// </summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
@@ -76,7 +73,7 @@ public static class NodeFitness
             state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
     }
 
-    /// <summary>A protected task's sharer stops with it, unless that task <see cref="LeavesLast"/>.</summary>
+    /// <summary>A sharer stops together with a protected task, unless that task <see cref="LeavesLast"/>.</summary>
     private static bool StaysWithOwner(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.WithOwners(state, task).Skip(1).Any(owner =>
             !ReservationTable.IsLeaving(owner) && (IsGlobal(task) || !IsGlobal(owner)) && IsProtected(state, owner));
@@ -93,10 +90,7 @@ public static class NodeFitness
             && plan.IsDue(node.Status.Since + wait);
     }
 
-    /// <summary>
-    /// The eviction from which a drain's deadline counts. That of a rebalancing may be much older, so the drain
-    /// replaces it.
-    /// </summary>
+    /// <summary>The eviction that starts a drain's deadline. A rebalancing's may be old, so it is replaced.</summary>
     public static Eviction? DrainEvictionOf(ServiceTask task) =>
         task.Eviction is { IsRebalancing: true } ? null : task.Eviction;
 

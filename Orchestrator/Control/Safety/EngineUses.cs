@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Reports which volumes and images of a node's engine are in use, and which volumes to mount. Pure.</summary>
+/// <summary>Finds the volumes and images that a node's Docker API must not remove, and resolves mounts. Pure.</summary>
 public static class EngineUses
 {
     /// <param name="state">includes all namespaces, because they share the engine</param>

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Cleans up a removed service: stops its tasks, then deletes them, its revisions and webhooks.</summary>
 internal static class Removal
 {
-    /// <summary>The tasks of dependents trigger no reconciliation of a removed service.</summary>
+    /// <summary>Tasks wait until those of dependent services have ended, which triggers no reconciliation.</summary>
     private static readonly TimeSpan DependentsPoll = TimeSpan.FromMilliseconds(250);
 
     public static Decision Decide(TaskPlan plan, ServiceId service)
@@ -20,6 +20,7 @@ internal static class Removal
         var decision = plan.ToDecision();
         if (waits)
             return decision;
+        // The wait for dependents is over: clear its marker on the last revision while the tasks stop.
         if (!plan.Tasks.IsEmpty)
             return last?.DeferredStop is null
                 ? decision

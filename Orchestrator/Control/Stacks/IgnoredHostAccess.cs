@@ -14,9 +14,9 @@ public static class IgnoredHostAccess
     /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
     public static DateTimeOffset? Until(StateSnapshot state)
     {
-        if (state.Format >= Formats.DataSafety)
+        if (state.Format >= Formats.DataSafety) // version 0.4 and later store the time
             return state.Cluster?.HostAccessIgnoredUntil;
-        // Version 0.3 left only this label as evidence that it upgraded the cluster.
+        // Before that, all services count if the format is that of 0.1 or 0.2, or if 0.3 left this label in an upgrade.
         var isUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
         return state.Format < Formats.Teams || isUpgraded
             ? state.Unscoped.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
@@ -24,7 +24,7 @@ public static class IgnoredHostAccess
     }
 
     /// <param name="requested">the host access that the service's Compose file requests</param>
-    /// <returns>the requested access that a deployment omits</returns>
+    /// <returns>the part that a deployment still ignores; none for a newer service, or once a node allows it</returns>
     public static AgentAbilities Of(StateSnapshot state, Service service, AgentAbilities requested)
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)

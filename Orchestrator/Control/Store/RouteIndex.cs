@@ -25,13 +25,11 @@ internal enum RouteConflictKind
 internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, IStoreObject Other);
 
 /// <summary>
-/// Finds services by their routes and by the secrets of their domains, and detects route conflicts. The API checks
-/// first, for the error message. The state machine checks again, so that concurrent writes cannot both succeed.
+/// Finds services by their HTTP ingress routes (host and path) and by those routes' secrets, and detects conflicts. The
+/// API checks first, for the error message. The state machine checks again, so that only one concurrent write succeeds.
 /// </summary>
-/// <remarks>
-/// Each claim (an entry in the store's index) ends in its owner's key, and so enforces no uniqueness: versions before
-/// 0.3 stored these labels without checking them, and such a state must still load.
-/// </remarks>
+/// <param name="claims">the store's secondary index. Each key ends in its owner's key, and so enforces no uniqueness:
+/// versions before 0.3 stored routes without checking them, and such a state must still load</param>
 /// <param name="find">looks an object up in the whole state</param>
 public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
 {

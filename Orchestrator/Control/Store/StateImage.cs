@@ -3,9 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// The state as it is written to a snapshot: every object, parents before children, each table in key order.
-/// </summary>
+/// <summary>The state as written to a snapshot: all objects, parents before children, tables in key order.</summary>
 [MessagePackObject]
 public sealed record StateImage
 {

@@ -3,16 +3,15 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Traffic;
 
-/// <summary>The proxied requests (attempts) of both revisions over the same period.</summary>
-/// <param name="FailingPolls">polls in which the canary had failures</param>
+/// <summary>The proxied requests (attempts) to the canary and to the old revision over the same period.</summary>
+/// <param name="FailingPolls">the number of polls of the nodes' counters in which the canary had failures</param>
 internal readonly record struct CanarySample(AttemptTally Canary, AttemptTally Old, int FailingPolls)
 {
     public CanarySample Plus(AttemptTally canary, AttemptTally old) =>
         new(Canary.Plus(canary), Old.Plus(old), FailingPolls + (canary.Failures > 0 ? 1 : 0));
 }
 
-/// <summary>What the leader has observed of one update's canary stage. A new leader starts again. Pure.</summary>
-/// <param name="Since">the start of the observation</param>
+/// <summary>Metrics for an update's canary analysis since the given time. A new leader starts again. Pure.</summary>
 public sealed record CanaryEvidence(DateTimeOffset Since)
 {
     /// <summary>A task without a readiness probe refuses connections until it listens.</summary>
@@ -33,7 +32,7 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     /// <summary>Nodes that did not respond to the last poll.</summary>
     public int MissingNodes { get; init; }
 
-    /// <summary>An increase is counted only if the totals before it were read at this time or later.</summary>
+    /// <summary>The end of the warm-up. A counter's increase counts only if its previous reading is no older.</summary>
     private DateTimeOffset CountsFrom { get; init; }
 
     /// <summary>The last totals of each node. The first ones only set the baseline: revisions can be reused.</summary>
@@ -81,8 +80,8 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     }
 
     /// <summary>
-    /// A moved task inherits the failure count, so this checks the predecessor. If the task history has pruned it, a
-    /// successor that has not run yet implies a crash: a moved task is usually pruned only afterwards.
+    /// Whether the task replaces a crashed one. A moved task inherits the failure count, so this checks the
+    /// predecessor. If that was pruned before this task ran, it has crashed: a moved one is usually pruned later.
     /// </summary>
     private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
         task.Restart is { Failures: > 0 } restart
@@ -92,6 +91,7 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
 
     private sealed record NodeTotals(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)
     {
+        // The epoch changes when the node's daemon restarts, which resets its counters.
         public AttemptTally Since(NodeTotals before, ulong? revision) =>
             Of(revision).Since(before.Epoch == Epoch ? before.Of(revision) : default);
 

@@ -5,8 +5,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Stops the tasks whose volume a backup, restore or move has reserved (a hold). The stop is a lease, so the node can
-/// resume the tasks without a manager. A copy is a volume on one node; its users are the tasks that mount it. Pure.
+/// Stops the containers of the tasks that mount a volume (its users) while a backup, restore or move has locked it (a
+/// hold). The tasks are not replaced, and the stop is a lease, so the node can resume them without a manager. A copy is
+/// the volume's data on one node. Pure.
 /// </summary>
 public static class Suspensions
 {
@@ -34,8 +35,8 @@ public static class Suspensions
     }
 
     /// <summary>
-    /// Evicts the suspended users before a name is switched to another copy. Once they have ended,
-    /// <see cref="VolumeHold.IsBroken"/> is final.
+    /// Evicts the suspended tasks before the volume's name is switched to another copy. Once they have ended, none can
+    /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EvictUsers(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
@@ -70,7 +71,7 @@ public static class Suspensions
             .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
     ];
 
-    private static IEnumerable<ServiceTask> ActiveUsersOf(StateSnapshot state, Volume copy) =>
+    private static IEnumerable<ServiceTask> ActiveUsersOf(StateSnapshot state, Volume copy) => // Run: 0 excludes jobs
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
     /// <summary>Adds the tasks that share this task's network or volumes: they lose them when it stops.</summary>

@@ -14,14 +14,17 @@ public sealed class VolumeUsers(StateSnapshot state)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
         select (Name: name, User: task)).ToLookup(use => (use.Name, use.User.NodeId), use => use.User);
 
-    /// <summary>Tasks that use this copy (the volume on one node), or are unplaced and wait for it.</summary>
+    /// <summary>
+    /// The tasks that mount the volume on its node, and the unscheduled ones that will: if it is bound like a local
+    /// PersistentVolume, if it belongs to their replica (slot), or if their service is global.
+    /// </summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
         ? Tasks[(volume.Name, volume.NodeId)].Concat(Tasks[(volume.Name, null)].Where(
             task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot)
                 || state.SpecOf(task).Mode.IsPerNode)))
         : [];
 
-    /// <summary>The node's complete inventory lacks a volume that it once had, or shows that it was replaced.</summary>
+    /// <summary>The node's volume list, if not truncated, lacks a volume that it had or shows a replacement.</summary>
     public bool IsMissing(Volume volume) => volume.IsCreated
         && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
         && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes

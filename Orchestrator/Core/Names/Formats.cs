@@ -1,7 +1,8 @@
 namespace Orchestrator.Core.Names;
 
 /// <summary>
-/// The names of the storage formats. Version 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, and 0.4 up to 17.
+/// Versions of the replicated state's format, used as feature gates. Each is named after a feature that it added.
+/// swarmnet 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, and 0.4 up to 17.
 /// </summary>
 public static class Formats
 {

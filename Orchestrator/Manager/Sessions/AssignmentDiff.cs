@@ -27,9 +27,9 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> He
     public SortedMap<PortWatch> Detection { get; init; } = SortedMap<PortWatch>.Empty;
 }
 
-/// <summary>A task's assignment is sent again when this changes.</summary>
-/// <param name="MinReadyRevision">the service's revision while a new task is in its min-ready period,
-/// so that a corrected port reaches the task; otherwise 0</param>
+/// <summary>The inputs of a task's port detection. Its assignment is sent again when they change.</summary>
+/// <param name="MinReadyRevision">the service's revision during a new task's <c>minReadySeconds</c>, so that a
+/// corrected port reaches the task; otherwise 0</param>
 internal readonly record struct PortWatch(PortDetection Mode, ulong MinReadyRevision)
 {
     public static ulong MinReadyRevisionOf(Service? service, ulong template) =>
@@ -56,9 +56,9 @@ internal sealed record AssignmentDelta(
 internal static class AssignmentDiff
 {
     /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
-    /// <param name="isHeld">whether a task must keep running for now, regardless of its desired state</param>
+    /// <param name="isHeld">whether the task's stop is delayed, as while other nodes may still route to it</param>
     /// <param name="lacksTeams">the agent supports neither namespaces nor the whole security context; true for version
-    /// 0.2 or earlier, like the other two flags</param>
+    /// 0.2 or earlier, like the flags for pods and secret drivers</param>
     public static AssignmentDelta Between(
         AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool lacksTeams = false,
         bool lacksPods = false, bool lacksDrivers = false)
@@ -78,6 +78,7 @@ internal static class AssignmentDiff
             var (previous, task) = (view.Tasks.GetValueOrDefault(key), tasks.GetValueOrDefault(key));
             var sent = StateToSend(previous, view.Held.Contains(key));
             var keepsRunning = task is not null && IsStopPending(task) && isHeld(task.Id);
+            // A suspension begins only when the hold ends, so the agent must learn of that change too.
             var holdChanged = task?.Suspension is not null && keepsRunning != view.Held.Contains(key);
             var hasChanged = outdated.Contains(key) || holdChanged
                 || task?.Suspension != previous?.Suspension || task?.StartsAfter != previous?.StartsAfter;

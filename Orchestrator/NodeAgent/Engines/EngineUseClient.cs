@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Clustering;
 
 namespace Orchestrator.NodeAgent.Engines;
 
-/// <summary>Queries the leader for the cluster's use of this engine's objects, for a worker's Docker API.</summary>
+/// <summary>For a worker's Docker API: queries the leader for the local volumes and images that are in use.</summary>
 internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimeProvider clock)
 {
     /// <returns>null if the request removes something and no leader responds</returns>

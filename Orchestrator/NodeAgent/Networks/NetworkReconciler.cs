@@ -13,6 +13,7 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>The desired state of the host's data plane.</summary>
+/// <param name="View">the cluster's nodes, networks, services and tasks, as the managers sent them</param>
 /// <param name="Published">host ports that are forwarded to this node's tasks</param>
 /// <param name="Joining">the tasks that were prepared on this node, by ID</param>
 internal sealed record NetworkIntent(
@@ -74,20 +75,20 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>The last state that was fully applied; null if unknown.</summary>
     private volatile NetworkIntent? _applied;
 
-    /// <summary>The last view for which clients were moved; null if only a previous daemon has moved any.</summary>
+    /// <summary>The last view for which conntrack entries were updated; null until this process has done so.</summary>
     private NetworkView? _migratedView;
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
-    /// <summary>Incremented when the router or its link is recreated, a network grows, or policies change.</summary>
+    /// <summary>Incremented if the router or link is recreated, a network gains a subnet, or policies change.</summary>
     private volatile int _generation = 1;
 
-    /// <summary>The generation at the start of the last complete <see cref="MaintainAsync"/>.</summary>
+    /// <summary>Like observedGeneration: its value when the last complete <see cref="MaintainAsync"/> began.</summary>
     private volatile int _maintainedGeneration;
 
-    /// <summary>The inputs of the last repair of the router's sets.</summary>
+    /// <summary>The inputs of the last repair of the router's nftables sets.</summary>
     private (NetworkIntent? Desired, string Links, string Resolvers) _repairedSets;
-    private string _hostRules = "";
-    private string _hostListing = "";
+    private string _hostRules = ""; // the host's nftables rules, as last written
+    private string _hostListing = ""; // as nft listed them then, to detect external changes; empty if unknown
     private string _dnsTable = "";
     private DataLink? _link;
 
@@ -125,11 +126,9 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>The service mesh's redirection that the router's rules currently implement.</summary>
     internal MeshRedirect Mesh { get; private set; } = MeshRedirect.None;
 
-    /// <summary>Path of the router's namespace.</summary>
     internal string Netns => _router.Netns;
 
-    /// <summary>The underlay MTU.</summary>
-    internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet;
+    internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet; // of the underlay
 
     /// <summary>The MTU of tasks.</summary>
     internal int Mtu => _link?.Mtu ?? DataLink.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
@@ -175,10 +174,10 @@ internal sealed partial class NetworkReconciler : IDisposable
             await Policies.ShapeAsync(intent.View, Mtu, ct);
             if (fullCheck)
                 await DeleteFormerChainsAsync(ct);
-            var hasGrown = HasNewSubnets(intent.View);
-            var mustSave = PolicyEnforcer.HavePoliciesChanged(_applied?.View, intent.View);
+            var needsMaintenance =
+                HasNewSubnets(intent.View) || PolicyEnforcer.HavePoliciesChanged(_applied?.View, intent.View);
             _applied = intent;
-            if (mustSave || hasGrown)
+            if (needsMaintenance)
                 _generation++;
         }
         catch
@@ -188,9 +187,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
     }
 
-    /// <summary>
-    /// Maintenance that no connection waits for: keeps the driver and DNS running, and repairs external changes.
-    /// </summary>
+    /// <summary>Work that no connection waits for: keeps driver and DNS running, repairs external changes.</summary>
     /// <param name="fullCheck">check everything, not only that the helper is running</param>
     /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
     /// <exception cref="NetworkException">maintenance failed</exception>
@@ -264,7 +261,6 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     private int? DrainNotifications() => _routingChanges.Drain() + _ruleChanges.Drain();
 
-    /// <summary>Ensures that the router and its link to the other nodes exist.</summary>
     private async Task EnsureRouterAsync(NetworkView view, CancellationToken ct)
     {
         var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : _settings.DataAddress;
@@ -278,7 +274,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null;
         var link = new DataLink(view.Self, DataTransport.PortOf(view), local, taskMtu);
 
-        // VXLAN and WireGuard may swap ports, so an outdated link is removed first.
+        // VXLAN and WireGuard may swap ports, so an outdated link is removed before the tunnel is configured.
         var seen = await _router.ObserveAsync(ct);
         var keepsLink = link.CanReuse(seen.Link);
         if (seen.Link is not null && !keepsLink)
@@ -291,6 +287,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             await _router.RepairHostAsync(ct);
         else
             await _router.EnsureAsync(seen.Exists, ct);
+        // sn0 is the host's end of the veth pair to the router.
         var uplink = seen.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
         await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
         if (!keepsLink)
@@ -326,6 +323,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         var mesh = Proxy.Mesh;
         var wanted = RouterState.Of(intent.View, intent.Networks, _hostPorts.Ports, _settings.HasIpv6, mesh);
         var before = _state is null ? await _router.ListLeftoversAsync(ct) : new RouterLeftovers([], _state.Routes);
+        // Routes to removed tasks stay while their nodes may still redirect open connections to other tasks.
         var redirected = wanted.KeepFormerRoutes(before.Routes);
         var change = _state is null
             ? RouterChange.FromScratch(before.Chains, before.Routes, wanted)
@@ -392,9 +390,9 @@ internal sealed partial class NetworkReconciler : IDisposable
     private bool HaveTasksLeft(NetworkView view) => _migratedView is null || !_migratedView.Tasks.Values.All(task =>
         view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
 
-    /// <summary>Moves clients without an established connection away from tasks that no longer serve.</summary>
-    /// <param name="redirected">addresses of former tasks, whose routes are removed with their last connection</param>
-    /// <param name="primaries">the new primary of each virtual address whose primary has changed</param>
+    /// <summary>Updates conntrack, so that clients without an established connection leave stopping tasks.</summary>
+    /// <param name="redirected">addresses of removed tasks, whose routes are deleted with their last connection</param>
+    /// <param name="primaries">the new primary replica of each virtual IP whose primary has changed</param>
     private async Task MoveClientsAsync(
         NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected,
         IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
@@ -439,12 +437,12 @@ internal sealed partial class NetworkReconciler : IDisposable
     private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
         [.. addresses.SelectMany(RouterState.IpsOf)];
 
+    /// <summary>Forwards published ports from the host to the router, unless a host program has taken them.</summary>
     private async Task PublishAsync(NetworkIntent intent, bool fullCheck, bool repair, CancellationToken ct)
     {
-        var local = _hostPorts.Ports;
-        var everywhere = PublishedPorts(intent.View);
-        var taken = _guard.Reserve(everywhere, fullCheck);
-        var resolverPorts = everywhere.SelectMany(PortGuard.ResolverPortsOf).ToHashSet();
+        var published = PublishedPorts(intent.View);
+        var taken = _guard.Reserve(published, fullCheck);
+        var resolverPorts = published.SelectMany(PortGuard.ResolverPortsOf).ToHashSet();
         LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
         TakenPorts =
         [
@@ -452,11 +450,12 @@ internal sealed partial class NetworkReconciler : IDisposable
                 .Concat(_hostPorts.Unmapped.Select(port => $"{port} {LimitReached}"))
                 .Order(StringComparer.Ordinal),
         ];
+        var onAllAddresses = published.Where(port => port.Address is null && !taken.ContainsKey(port));
+        var onOneAddress = _hostPorts.Ports.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key));
+        var hasNamespaces =
+            intent.View.Tasks.Values.Any(task => task.Node == intent.View.Self && task.Namespace.Length > 0);
         var rules = HostRules.Text(
-            everywhere.Where(port => port.Address is null && !taken.ContainsKey(port)),
-            local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted,
-            _uplink.Range4, _uplink.Range6,
-            intent.View.Tasks.Values.Any(task => task.Node == intent.View.Self && task.Namespace.Length > 0));
+            onAllAddresses, onOneAddress, excepted, _uplink.Range4, _uplink.Range6, hasNamespaces);
         rules += HostRules.TrustedProxies(
             intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
         if (rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing))
@@ -467,7 +466,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         try
         {
             await _udpFlows.ResetAsync(
-                everywhere.Except(taken.Keys), excepted, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
+                published.Except(taken.Keys), excepted, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
         }
         catch (NetworkException e)
         {

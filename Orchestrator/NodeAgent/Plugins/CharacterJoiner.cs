@@ -4,8 +4,8 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Plugins;
 
 /// <summary>
-/// The runtimes split long lines at a byte count, but a sink gets each piece as text. This moves the first bytes of a
-/// split UTF-8 character to the next piece of its stream. Pure.
+/// Container runtimes split long log lines at a byte count, but a log plugin gets each piece as text. This moves the
+/// first bytes of a split UTF-8 character to the next piece of its stream. Pure.
 /// </summary>
 internal sealed class CharacterJoiner
 {

@@ -35,10 +35,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <summary>Kills the container and removes everything except named volumes. No-op if already removed.</summary>
     Task RemoveAsync(string containerId, CancellationToken ct);
 
-    /// <summary>
-    /// Runs a command in the container, with the container's user and environment. On timeout, the command is killed
-    /// if the runtime supports that.
-    /// </summary>
+    /// <summary>Runs a command as the container's user, in its environment. Kills it on timeout, if possible.</summary>
     /// <param name="timeout">measured from the start of the command</param>
     /// <exception cref="RuntimeException">the exec request failed; this does not imply a container failure</exception>
     Task<ExecResult> ExecuteAsync(
@@ -100,10 +97,7 @@ public sealed record RuntimeTask(
     /// <summary>Host ports that the runtime binds for the task. Empty for a task with networks.</summary>
     public ImmutableArray<PortConfig> HostPorts { get; init; } = [];
 
-    /// <summary>
-    /// Ports of a task with networks. The task listens on the target port at its own addresses; the runtime does not
-    /// publish them.
-    /// </summary>
+    /// <summary>A task with networks listens on these target ports itself; the runtime publishes none.</summary>
     public ImmutableArray<PortConfig> NetworkPorts { get; init; } = [];
 
     /// <summary>Paths of the host devices assigned to this task.</summary>

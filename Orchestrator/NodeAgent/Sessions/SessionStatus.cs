@@ -13,7 +13,7 @@ internal sealed class SessionStatus
     /// <summary>Null during a session, and before the first attempt has ended.</summary>
     public SessionFailure? Failure => _failure;
 
-    /// <summary>Completes when a leader has accepted this host, or when none is reachable.</summary>
+    /// <summary>Completes when a leader has accepted this host as no clone, or when no leader is reachable.</summary>
     public Task CloneCheck => _cloneCheck.Task;
 
     public void Connected()
@@ -28,7 +28,7 @@ internal sealed class SessionStatus
         if (_failure is { IsClone: true } && rejection is not { IsClone: true })
             return;
         _failure = new SessionFailure(manager, error, rejection is { IsClone: true });
-        if (rejection is not ({ IsClone: true } or { Leader.Length: > 0 }))
+        if (rejection is not ({ IsClone: true } or { Leader.Length: > 0 })) // a redirect to the leader decides nothing
             _cloneCheck.TrySetResult();
     }
 }

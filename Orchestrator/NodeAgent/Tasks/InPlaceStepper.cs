@@ -12,21 +12,21 @@ public sealed record SuspendTask(bool Unhealthy = false) : Step.Call;
 public sealed record RestartTask : Step.Call;
 
 /// <summary>
-/// Stops and restarts the containers of a task that continues: for a <see cref="Suspension"/>, while a backup, restore
-/// or move needs its volumes unused, and for an <see cref="Assignment.InPlaceRestart"/> after an exit or a failed
-/// check, as a kubelet does. A suspension takes precedence, because a restart would use the volumes. Pure.
+/// Chooses the agent's next step for a task whose containers stop and restart without a replacement task: during a
+/// <see cref="Suspension"/> (a backup, restore or move needs its volumes unused), or after an exit or a failed check,
+/// as a kubelet does. A suspension takes precedence, because a restart would use the volumes. Pure.
 /// </summary>
 internal static class InPlaceStepper
 {
     private const string RestartingError = "not ready: starting again";
 
-    /// <param name="main">the step that the main container would take otherwise</param>
-    /// <returns>null if that step applies</returns>
+    /// <param name="main">the ordinary step, which the main container would take otherwise</param>
+    /// <returns>null if the ordinary step applies</returns>
     public static Step? Decide(TaskRecord task, InspectResult seen, Step main, DateTimeOffset now)
     {
-        var isActive =
-            task is { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running };
-        if (!isActive || task.Assignment.Desired >= TaskState.Shutdown || task.Pod?.Ending is not null)
+        // Dropped: the managers have deleted the task. Fenced: the node must stop it, whatever its desired state.
+        if (task is not { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
+            || task.Assignment.Desired >= TaskState.Shutdown || task.Pod?.Ending is not null)
             return null;
         if (task.Assignment is { Suspension: { } requested, DefersSuspension: false }
             && requested.PhaseIn(task.Status) is null)
@@ -34,7 +34,7 @@ internal static class InPlaceStepper
             {
                 Suspension = new() { Number = requested.Number, Since = now },
             });
-        // In the other cases, the ordinary step inspects the containers or reports their removal.
+        // Without an observation of all containers, the ordinary step inspects them or reports their removal.
         if (seen is not InspectResult.Seen found || (task.IsPod && seen.PodContainers is null))
             return null;
         // A host or engine shutdown has removed the container, so there is nothing to restart.
@@ -85,7 +85,7 @@ internal static class InPlaceStepper
         var progress = task.Status.Suspension!;
         var isRunning = (seen.PodContainers ?? []).Append(seen.Container)
             .Any(container => container is { State: ContainerState.Running, NameInPod: not PodRole.Pause });
-        // The limit does not shorten the grace period: a database must be able to shut down cleanly.
+        // The suspension's time limit does not shorten the grace period: a database must be able to shut down cleanly.
         if (isRunning && progress.Phase == SuspensionPhase.Stopping)
             return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();
         var deadline = DeadlineOf(task, progress, now);
@@ -108,7 +108,7 @@ internal static class InPlaceStepper
         });
     }
 
-    /// <returns>null for an exclusive task (never two per slot), which must not resume without a manager</returns>
+    /// <returns>null for an exclusive task (never two per replica), which must not resume without a manager</returns>
     private static DateTimeOffset? DeadlineOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
     {
         if (task.Assignment.Suspension is not { } requested)
@@ -149,6 +149,7 @@ internal static class InPlaceStepper
     private static Step.Report ScheduleRestart(
         TaskRecord task, ContainerObservation ended, TaskStatus end, DateTimeOffset now)
     {
+        // Consecutive short runs lengthen the delay, as in CrashLoopBackOff.
         var shortRuns = (ended.FinishedAt ?? now) - ended.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
         var reason = end.Error.Length > 0 ? end.Error : "the container has exited";
         var details = (end.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };

@@ -10,10 +10,12 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>A task and the last observation of its container.</summary>
 public sealed record TaskAndContainer(TaskRecord Task, InspectResult Seen);
 
-/// <summary>Pure functions that apply a step's outcome to a task. A dropped task was deleted by the managers.</summary>
+/// <summary>
+/// Applies the outcome of a step (a runtime call or a status report) to the agent's record of a task. An unknown
+/// observation causes a new inspection. A dropped task was deleted by the managers. Pure.
+/// </summary>
 public static class TaskProgress
 {
-    /// <summary>The retry backoff while the runtime does not respond.</summary>
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
 
     /// <summary>The maximum retry delay. A later retry time means that the host's clock was set back.</summary>
@@ -70,10 +72,8 @@ public static class TaskProgress
         _ => view,
     };
 
-    /// <param name="found">
-    /// the result of an inspection or of <see cref="Step.Prepare"/>. After <see cref="Step.Probe"/>, null means that
-    /// the probe failed. After <see cref="Step.Drain"/>, null means that no connections remain.
-    /// </param>
+    /// <param name="found">the result of an inspection or of <see cref="Step.Prepare"/>. Null after a failed
+    /// <see cref="Step.Probe"/>, and after a <see cref="Step.Drain"/> that found no connections.</param>
     public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found)
     {
         if (call is ScanPorts scan)
@@ -118,7 +118,7 @@ public static class TaskProgress
     /// <summary>The call was cancelled by a change of desired state, so its effect is unknown.</summary>
     public static TaskAndContainer Invalidate(TaskAndContainer view) => view with { Seen = InspectResult.Unknown };
 
-    /// <summary>Applies a failed call. Only a rejection counts as the task's failure.</summary>
+    /// <summary>Applies a failed call. A permanent error (a rejection) fails the task; others are retried.</summary>
     public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {

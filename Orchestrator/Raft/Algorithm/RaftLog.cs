@@ -44,7 +44,6 @@ internal sealed class RaftLog
 
     public LogPosition Last => _entries.Count == 0 ? Base : _entries[^1].Position;
 
-    /// <summary>The last durable index.</summary>
     public ulong Durable { get; private set; }
 
     public bool HasUnflushed => _submitted < Last.Index;

@@ -7,8 +7,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Deploys without <see cref="RequestPlan"/>, which managers before version 0.4 lack. They preview one service at a
-/// time, so a rule that spans several objects is only checked when its request is sent.
+/// Deploys a stack to managers before version 0.4, which cannot validate a whole deployment (<see cref="RequestPlan"/>)
+/// in a dry run. They preview one service at a time, so a rule across objects is only checked when its request is sent.
 /// </summary>
 internal static class LegacyDeployment
 {
@@ -22,7 +22,7 @@ internal static class LegacyDeployment
         {
             if (step.Wanted.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
                 await ns.Existing.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
-            // These managers would promote the canary.
+            // Resuming a paused update would make these managers promote its canary.
             if (step.Wanted.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
                 step = step with { Resumes = false };
             if (!ns.IsNew)
@@ -83,18 +83,19 @@ internal static class LegacyDeployment
     private static async Task<ServiceStep> CompareAsync(
         Invocation run, ServiceStep step, StackSteps steps, CancellationToken ct)
     {
-        var known = WithExistingObjects(step.Wanted, steps);
+        var spec = WithExistingObjects(step.Wanted, steps);
         try
         {
             if (step.Before is null)
-                return step with { Placement = await run.Api.PlanPlacementAsync(known, skipsAdmission: true, ct) };
-            var change = await run.Api.CompareServiceAsync(step.Before with { Spec = known }, skipsAdmission: true, ct);
-            var unknown = UnpreviewedChanges(step.Wanted, steps).ToImmutableArray();
-            return step with { Change = unknown.IsEmpty ? change : With(change, unknown, step.Wanted) };
+                return step with { Placement = await run.Api.PlanPlacementAsync(spec, skipsAdmission: true, ct) };
+            var change = await run.Api.CompareServiceAsync(step.Before with { Spec = spec }, skipsAdmission: true, ct);
+            var omitted = UnpreviewedChanges(step.Wanted, steps).ToImmutableArray();
+            return step with { Change = omitted.IsEmpty ? change : With(change, omitted, step.Wanted) };
         }
+        // The deployment's other changes may resolve these errors, so they do not fail the preview.
         catch (CliException e) when (e.ExitCode == ExitCode.Conflict
             ? IsWithinStack(e, step, steps)
-            : e.Status is 400 or 404 && NeedsNewObjects(known, steps))
+            : e.Status is 400 or 404 && NeedsNewObjects(spec, steps))
         {
             return step with { PreviewError = e.Message };
         }
@@ -142,7 +143,7 @@ internal static class LegacyDeployment
             After = step.Kind == FileStepKind.Replace ? $"{name} with new content" : name,
         };
 
-    /// <summary>A new network or file replaces all tasks, but a new file version does not rerun a job.</summary>
+    /// <summary>A new network, secret or config replaces all tasks, but new content does not rerun a job.</summary>
     private static ServiceChangeDto With(
         ServiceChangeDto change, ImmutableArray<SpecChangeDto> more, ServiceSpecDto wanted)
     {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Describes each resource that a node lacks for a group.</summary>
+/// <summary>Describes each resource that a node lacks for a pending task.</summary>
 internal static class ResourceShortage
 {
     public static RefusalDetail Of(SchedulingRequest request, Candidate candidate)
@@ -45,7 +45,6 @@ internal static class ResourceShortage
 
     private static string Count(long amount) => amount.ToString(CultureInfo.InvariantCulture);
 
-    /// <param name="Format">formats an amount</param>
     private readonly record struct Dimension(
         string Name, Func<long, string> Format, long Requested, long Used, long Capacity)
     {

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>Chooses tasks to move off overloaded ("hot") nodes: hottest node first, then largest task.</summary>
-/// <param name="services">the services with the usage strategy whose tasks may move</param>
+/// <param name="services">the services that are scheduled by measured usage, and whose tasks may move</param>
 internal sealed class HotNodeRelief(
     StateSnapshot state, RebalancingRun run, RebalanceScope scope, IReadOnlyDictionary<ServiceId, Service> services,
     DateTimeOffset now)
@@ -16,13 +16,13 @@ internal sealed class HotNodeRelief(
     private readonly HashSet<Candidate> _exhausted = [];
     private int _failed;
 
-    /// <summary>Hottest first, after the moves that are planned or under way.</summary>
+    /// <summary>After planned and running moves. The low load score is used, so that a spike moves no task.</summary>
     public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All.ToArray()
         .Where(node => node.Node.IsReady && node.Load!.Reading.Sample is not null)
         .Select(node => (Node: node, Score: node.Load!.LowScoreWith(default)))
         .Where(hot => hot.Score >= LoadMove.Hot).OrderByDescending(hot => hot.Score);
 
-    /// <returns>null if no move clearly lowers a hot node</returns>
+    /// <returns>null if no move clearly lowers the load of a hot node</returns>
     public TaskMove? NextMove()
     {
         foreach (var (node, score) in HotNodes(run.Nodes))
@@ -53,7 +53,7 @@ internal sealed class HotNodeRelief(
             if (LoadMove.JustifiesRestart(score, after, node.Usage.Tasks))
                 found.Add((task, after));
         }
-        // The largest tasks may all be too large for any target, so the attempts cover every size.
+        // The largest tasks may fit on no other node, so the candidates are sampled evenly across all sizes.
         ServiceTask[] sorted = [.. found.OrderBy(move => move.After)
             .ThenBy(move => move.Task.Key, StringComparer.Ordinal).Select(move => move.Task)];
         var step = (sorted.Length + MaxTasksPerNode - 1) / MaxTasksPerNode;

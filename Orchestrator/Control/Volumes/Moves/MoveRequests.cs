@@ -3,7 +3,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>Starts and cancels volume moves. A hold reserves a volume for a move, backup or restore. Pure.</summary>
+/// <summary>
+/// Starts and cancels the move of a local volume to another node. A copy is the volume's data on one node. A move needs
+/// a hold (a lock against other moves, backups and restores) on all volumes that must move with it. Pure.
+/// </summary>
 public static class MoveRequests
 {
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>

@@ -10,7 +10,7 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Api.Events;
 
-/// <summary>Streams live cluster events and those of the last day.</summary>
+/// <summary>Streams the cluster's live events and those of the last day, merged with Docker engine events.</summary>
 internal sealed class EventEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/events", StreamAsync).Requires(Verb.Read, "event");
@@ -26,7 +26,7 @@ internal sealed class EventEndpoints(ApiContext context)
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var engines = new EngineEventFollower(http, context, item => writer.WriteAsync(
             buffer => Respond.Write(buffer, item, JsonTreeContext.Default.JsonNode), lifetime.Token));
-        List<Task> sources = [];
+        List<Task> sources = []; // the cluster's events (none on a worker), then the engines'
         try
         {
             await engines.StartAsync(lifetime.Token);
@@ -79,7 +79,7 @@ internal sealed class EventEndpoints(ApiContext context)
 
     private static bool IsWithin(EventDto item, DateTimeOffset? since, DateTimeOffset? until) =>
         (since is null || item.TimeNano >= Wire.Nanoseconds(since.Value - DateTimeOffset.UnixEpoch))
-        && (until is null || item.Type == EventMapper.Daemon
+        && (until is null || item.Type == EventMapper.Daemon // the notice of a gap in the history
             || item.TimeNano <= Wire.Nanoseconds(until.Value - DateTimeOffset.UnixEpoch));
 
     /// <summary>Cancels at the given time, or never if it is null.</summary>

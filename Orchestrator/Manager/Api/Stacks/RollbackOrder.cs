@@ -12,7 +12,7 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>Validates a whole rollback as a deployment is validated, and orders its changes.</summary>
+/// <summary>Rolls a stack back to a revision: validates all changes in a dry run, and finds a valid order.</summary>
 internal static class RollbackOrder
 {
     /// <summary>Nothing is stored.</summary>
@@ -102,7 +102,8 @@ internal static class RollbackOrder
             };
         }
 
-        // Otherwise a service would get a file's newer version, or mistake a job's previous run for the new one.
+        // Its secrets, configs and jobs come first. Otherwise a service would get a secret's or config's newer
+        // version, or mistake a job's previous run for the new one.
         int[] Prerequisites(ServiceSpec spec, int index) =>
         [
             .. ServiceOptions.DependsOn.Of(spec).Where(after => after.Condition == StartCondition.Completed)

@@ -9,8 +9,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Leader.Volumes;
 
 /// <summary>
-/// Runs on the leader, and executes the decisions of <see cref="MoveStep"/> and <see cref="DrainMoves"/> one after the
-/// other, so that two moves cannot both use up a service's budget of unavailable tasks.
+/// The leader's control loop that moves local volumes between nodes: it advances each move, then starts those that
+/// drains need. It acts sequentially, so that two moves cannot both use up a service's disruption budget.
 /// </summary>
 internal sealed class VolumeMoveLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider clock, IdSource ids)

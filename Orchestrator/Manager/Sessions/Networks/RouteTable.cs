@@ -4,7 +4,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>A state snapshot, with the rows (<c>Routed</c> records) derived from it for the nodes. Pure.</summary>
+/// <summary>
+/// The routing data that the leader sends to nodes, like EndpointSlices, and the state that it was derived from. Each
+/// object is reduced to a <c>Routed</c> record with the fields that nodes need. Pure.
+/// </summary>
 internal sealed record RouteTable
 {
     private static readonly RouteTable Empty = new();
@@ -166,7 +169,7 @@ internal sealed record RouteTable
             }
             : null;
 
-    /// <summary>Nodes find the services of a service name themselves, by their names.</summary>
+    /// <summary>Has no backends: nodes resolve those of a service name (a Kubernetes Service) themselves.</summary>
     private static RoutedName? RowOf(ServiceNameRecord? name) => name is null ? null : new RoutedName
     {
         Id = name.Id,

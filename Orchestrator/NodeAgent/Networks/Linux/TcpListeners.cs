@@ -4,10 +4,8 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
-/// <summary>
-/// Lists listening sockets through sock_diag. Reading <c>/proc/net/tcp</c> also scans the connection table of the whole
-/// host, which takes milliseconds even if it is empty.
-/// </summary>
+/// <summary>Lists listening sockets through sock_diag.</summary>
+/// <remarks><c>/proc/net/tcp</c> scans the whole host's connection table: milliseconds even if it is empty.</remarks>
 internal static class TcpListeners
 {
     // From linux/netlink.h, linux/sock_diag.h and linux/inet_diag.h.

@@ -5,8 +5,8 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
 /// <summary>
-/// Finds the Swarm node that has each slot's data, for services that move to swarmnet together. It reads the nodes from
-/// the tasks, chooses among the copies (volumes of one name on several nodes), and checks that swarmnet can use them.
+/// Plans an import from Docker Swarm (old) to swarmnet (new) so that each replica (slot) stays with its data. It reads
+/// the nodes from the tasks, chooses among same-named volumes on several nodes (copies), and reports blocking problems.
 /// </summary>
 internal sealed class DataPlanner
 {
@@ -49,6 +49,7 @@ internal sealed class DataPlanner
         && TaskStorage.Of(service, New).Any(storage => storage.Kind == StorageKind.HostPath
             || (storage is { Kind: StorageKind.Local, IsPerSlot: false } && HostsOf(service).Count > 1));
 
+    /// <summary>By precedence: the nodes of running tasks, of the import's saved record, then of ended tasks.</summary>
     private string[] NodesFromTasks(OldService service)
     {
         var storages = TaskStorage.Of(service, New).Where(storage => storage.IsOnHost).ToList();
@@ -56,6 +57,7 @@ internal sealed class DataPlanner
             return [];
         var slotNodes = service.Slots
             .Select(slot => service.Record?.SlotNodes.ElementAtOrDefault(slot - 1) ?? "").ToArray();
+        // Once the import has begun to stop the service, only the record counts, unless the import is being undone.
         if (service.Record is { Phase: not CutoverPhase.Returning })
             return slotNodes;
         var running = Old.RunningOf(service);
@@ -79,9 +81,9 @@ internal sealed class DataPlanner
     {
         var subject = $"volume {name}";
         var uses = all.FindAll(use => !use.Service.HasLeftSwarm);
-        var replicated = uses.FindAll(use => !use.Service.IsGlobal);
         if (uses.Count == 0)
             return;
+        var replicated = uses.FindAll(use => !use.Service.IsGlobal);
         var nodes = ChooseNodes(name, replicated);
         foreach (var node in nodes.Where(_state.IsReachable))
             if (!New.HostsWith(name).Contains(_state.HostOf(node)))
@@ -96,7 +98,7 @@ internal sealed class DataPlanner
         WarnOfOtherWriters(name);
     }
 
-    /// <returns>the ids of the Swarm nodes whose copies of the volume are used after the cutover</returns>
+    /// <returns>the Swarm nodes whose copies are used: by <c>--volume</c>, else by tasks, else by a search</returns>
     private List<string> ChooseNodes(string name, List<VolumeUse> uses)
     {
         var subject = $"volume {name}";
@@ -114,6 +116,7 @@ internal sealed class DataPlanner
         }
         if (nodes.Count == 0 && uses.Count > 0)
             return Search(name);
+        // A replica without a task may share the only copy in use, unless another copy could be its own.
         if (nodes is not [var used] || uses.Find(use => NodeOf(use).Length == 0) is not { } idle)
             return nodes;
         if (New.HostsWith(name).Where(host => host != _state.HostOf(used)).ToList() is [_, ..] others)

@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <param name="IsStuck">its node is down or unreachable, so waiting does not help</param>
 internal sealed record Leftover(string Text, bool IsStuck);
 
-/// <summary>Decides whether the tasks of stopped services have ended, in either system.</summary>
+/// <summary>Checks during an import that a stopped service's tasks have ended, in Docker Swarm or swarmnet.</summary>
 /// <param name="nodes">the nodes of the system that owns the tasks</param>
 /// <param name="hostOf">the swarmnet host name for a node id</param>
 internal sealed class Leftovers(
@@ -23,7 +23,7 @@ internal sealed class Leftovers(
         foreach (var host in dataHosts.Distinct()
             .Where(host => !engines.Reachable.Contains(host) && !isAssumedDown(host)))
             yield return Unconfirmed(host);
-        // A held task has the constraint that stops its service, so it never starts.
+        // An import stops ("holds") a service with a constraint that no node meets, so a held task never starts.
         foreach (var task in tasks.Where(task => !CutoverRecord.IsHeld(task)
             && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected")))
             if (task.NodeId is not { Length: > 0 } node)
@@ -41,7 +41,7 @@ internal sealed class Leftovers(
         $"node {node} is unreachable and may still run a task: bring it back, or power it off and add "
             + $"--assume-down {node}", IsStuck: true);
 
-    /// <summary>The engine's list proves the end only of a started task; any other might still start.</summary>
+    /// <summary>A reachable engine without the container proves it only for a started task; others may start.</summary>
     private bool HasEnded(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
         && hostOf(node) is { } host && engines.Reachable.Contains(host);
 

@@ -7,15 +7,15 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>A task, with its own connection pool so that its connections can be closed when it leaves.</summary>
+/// <summary>A task as a proxy upstream. It has its own connection pool, which is closed when it is removed.</summary>
 internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, TimeProvider time)
 {
     /// <summary>Allows two retransmissions of a lost SYN.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3.5);
 
     /// <summary>
-    /// The pool checks once a second, so this closes a connection before the 2 s of Gunicorn and the 5 s of Node.js. A
-    /// POST on a connection that the task closes at the same moment would fail.
+    /// The pool checks once a second, so this closes a connection before the keep-alive timeouts of Gunicorn (2 s) and
+    /// Node.js (5 s). A POST on a connection that the task closes at the same moment would fail.
     /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(900);
 
@@ -44,12 +44,12 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     public int Active => Volatile.Read(ref _active);
 
     /// <summary>
-    /// A request would delay the task's stop, or be cut off by it. Each suspension first removes the task from the
-    /// routes, so it begins with a new instance.
+    /// The task is being stopped, as for a backup, so a request would delay that or be cut off. The lease counts from
+    /// this object's creation: each suspension first removes the task from the routes, and so creates a new one.
     /// </summary>
     public bool IsSuspended(long now) => Spec.IsSuspended && time.GetElapsedTime(_addedAt, now) < SuspensionLease;
 
-    /// <returns>the client, or null if the task has left; <see cref="Leave"/> must follow either way</returns>
+    /// <returns>the client for one request, or null once closed; <see cref="Leave"/> must follow either way</returns>
     public HttpMessageInvoker? Enter()
     {
         Interlocked.Increment(ref _active);
