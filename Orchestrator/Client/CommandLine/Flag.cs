@@ -2,10 +2,7 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>
-/// Creates command options. Values remain text until the command reads them, so that every error can name the flag
-/// and the expected format.
-/// </summary>
+/// <summary>Creates flags. Values stay text until read, so that errors can name the flag and its format.</summary>
 internal static class Flag
 {
     /// <param name="name">with its dashes</param>

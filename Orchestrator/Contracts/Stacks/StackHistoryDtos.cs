@@ -43,9 +43,7 @@ public sealed record StackChangeDto
     public const string Update = "update";
     public const string Remove = "remove";
 
-    /// <summary>
-    /// <c>service</c>, <c>service-name</c>, <c>secret</c>, <c>config</c>, <c>network</c> or <c>backup-policy</c>.
-    /// </summary>
+    /// <summary>One of the constants from <see cref="Service"/> to <see cref="BackupPolicy"/>.</summary>
     public string Kind { get; set; } = "";
 
     public string Name { get; set; } = "";

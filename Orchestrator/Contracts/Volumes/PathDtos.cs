@@ -2,7 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Pins a stack's bind mounts of project paths to nodes, before its services are written.</summary>
+/// <summary>Binds paths before a stack's services are written: pins each service to the node that has the sources of
+/// its bind mounts, like node affinity. The project folder is that of the Compose file.</summary>
 public sealed record PathBindRequestDto
 {
     /// <summary>All services of the stack, as they will be sent.</summary>
@@ -11,10 +12,7 @@ public sealed record PathBindRequestDto
     /// <summary>For each absolute source to bind, its path relative to the project folder.</summary>
     public IReadOnlyDictionary<string, string>? Paths { get; set; }
 
-    /// <summary>
-    /// Other sources, which are bound only for new services. Each has the host names of the nodes where it has
-    /// content.
-    /// </summary>
+    /// <summary>Other sources, bound only for new services. Each lists the hosts where it has content.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
 
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
@@ -24,7 +22,7 @@ public sealed record PathBindRequestDto
     public string? Hostname { get; set; }
 }
 
-/// <summary>The bound paths of a namespace, or those that a request has bound.</summary>
+/// <summary>The host paths that pin services to nodes: all in a namespace, or those of one request.</summary>
 public sealed record BoundPathsDto
 {
     /// <summary>For each service, the newest first.</summary>

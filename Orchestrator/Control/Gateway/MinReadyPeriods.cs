@@ -6,10 +6,8 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// Chooses the min-ready period (<see cref="Assignment.MinReady"/>, the manual's "trial"): how long a new version's
-/// task must stay ready, like Kubernetes' minReadySeconds. A fallback is an old task that keeps running meanwhile.
-/// </summary>
+/// <summary>Chooses how long a task of a new version must stay ready during an update before it counts as running
+/// (<see cref="Assignment.MinReady"/>, the manual's "trial"), like Kubernetes' minReadySeconds.</summary>
 public static class MinReadyPeriods
 {
     /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
@@ -20,10 +18,11 @@ public static class MinReadyPeriods
         service.UpdateStatus is { State: UpdateState.Updating } && revision == service.TemplateRevision
         && AppliesTo(service.Spec);
 
+    /// <summary>Only for a service with a domain, whose update order is left to swarmnet.</summary>
     public static bool AppliesTo(ServiceSpec spec) =>
         spec is { HasAutomaticOrder: true, Update: null or { Order: null } } && GatewayOptions.Domains.IsSet(spec);
 
-    /// <returns>zero if the version already serves, or if waiting could prolong an outage</returns>
+    /// <returns>null if no period applies; zero if the version serves, or waiting could prolong an outage</returns>
     public static TimeSpan? Of(StateSnapshot state, ServiceTask task)
     {
         if (state.Service(task.ServiceId) is not { } service || !AppliesTo(service, task.Revision))
@@ -38,7 +37,8 @@ public static class MinReadyPeriods
         return isWaived ? TimeSpan.Zero : LengthOf(service);
     }
 
-    /// <summary>A leader before version 0.5 would stop the old tasks as soon as the new ones run.</summary>
+    /// <summary>Whether old tasks keep running as fallbacks during the period. A leader before version 0.5 would stop
+    /// them as soon as the new ones run.</summary>
     public static bool UsesFallbacks(StateSnapshot state, Service service) =>
         AppliesTo(service, service.TemplateRevision) && state.Format >= Formats.Version05
         && service.UpdateStatus!.Canary == 0 && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;

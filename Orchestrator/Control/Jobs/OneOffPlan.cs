@@ -6,10 +6,8 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>
-/// The temporary job in whose task <c>exec --new</c> runs its command. It has the main container of a service, with its
-/// files and networks, but none of its names, ports, routes and probes. Pure.
-/// </summary>
+/// <summary>The temporary job that runs the command of <c>exec --new</c>, like <c>docker compose run</c>. It has a
+/// service's main container, files and networks, but none of its DNS names, ports, routes and probes. Pure.</summary>
 /// <param name="Warning">about the data that the command shares with the service; null if it shares none</param>
 public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 {
@@ -58,6 +56,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         .SelectMany(mount => WriterGate.WritersOf(state, Spec.Namespace, mount))
         .Where(task => state.SpecOf(task).Name != Spec.Name);
 
+    /// <summary>Data that no task writes is reserved for the job. Data that a database or an exclusive service writes
+    /// is mounted read-only. Other shared data only causes a warning.</summary>
     private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
     {
         var data = DataOf(spec).ToList();

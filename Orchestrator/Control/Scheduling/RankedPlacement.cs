@@ -1,11 +1,11 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Places the tasks of a group, each on the best node that is left: spread, binpack and usage.</summary>
+/// <summary>Places a group of identical tasks, each on the best node left, by spread, binpack or usage.</summary>
 /// <remarks>
-/// A "known" node has a group-specific rank: the service has tasks or failures there, or an affinity matches. All
-/// other nodes are "unknown" and keep the order of the shared <see cref="NodePool"/>. Each placement takes the better
-/// of the best known and the best unknown node, in the best-ranked branch. The chosen node becomes known and is ranked
-/// again. Pool nodes that the group cannot use are parked until the next group.
+/// To avoid ranking all nodes for each group, two heaps are merged. "Known" nodes have a rank specific to the group:
+/// its service has tasks or failures there, or an affinity matches. The other, "unknown" nodes keep their order in the
+/// <see cref="NodePool"/>, which groups share. A chosen node becomes known and is ranked again. To park a node is to
+/// take it out of the pool until the next group. Branches form the tree of Docker's <c>--placement-pref</c> values.
 /// </remarks>
 internal sealed class RankedPlacement
 {
@@ -68,6 +68,7 @@ internal sealed class RankedPlacement
     {
         while (HasUnknown(leaf) && !IsUnknownAndFits(_table[leaf.Nodes.Top]))
             _pool.ParkTop(leaf);
+        // A node is enqueued again when its rank changes, so outdated entries are dropped here.
         while (leaf.Known.TryPeek(out var candidate, out var queuedRank)
             && !(Fits(candidate) && _group.RankOf(candidate) == queuedRank))
             leaf.Known.Dequeue();

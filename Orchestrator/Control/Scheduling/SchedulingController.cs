@@ -9,10 +9,8 @@ public sealed class SchedulingController : IController
 {
     private const string Pending = "pending";
 
-    /// <summary>
-    /// The size of one transaction of assignments. Splitting bounds log entries and the work lost to a conflict.
-    /// Smaller parts cost more: each one lists its nodes and copies the state that it changes.
-    /// </summary>
+    /// <summary>The size of one transaction of assignments. Batches bound log entries and the work lost to a conflict.
+    /// Smaller ones cost more: each lists its nodes and copies the state that it changes.</summary>
     private const int PartBytes = 4 << 20;
 
     /// <summary>The estimated size of an assigned task: IDs, timestamps and a status message.</summary>
@@ -23,7 +21,7 @@ public sealed class SchedulingController : IController
     /// <summary>A network ID, and the longest IPv4 and IPv6 addresses.</summary>
     private const int AddressBytes = 90;
 
-    /// <summary>A concurrent change to any one node rejects the whole part.</summary>
+    /// <summary>A concurrent change to any one node rejects the whole batch.</summary>
     private const int MaxNodesPerPart = 2000;
 
     /// <summary>Pending reasons can be long.</summary>
@@ -31,7 +29,7 @@ public sealed class SchedulingController : IController
 
     private readonly Scheduler _scheduler = new() { StackDelay = TimeSpan.FromSeconds(2) };
 
-    /// <summary>The events since the last decision. Initially unknown, so all are assumed.</summary>
+    /// <summary>The kinds of change since the last decision that may let a task fit. Initially all.</summary>
     private WakeEvents _events = WakeEvents.All;
 
     private StateSnapshot _decidedOn = StateSnapshot.Empty;

@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>What a <see cref="LeavingSlot"/> needs next.</summary>
+/// <summary>The next step in the replacement of a task. Its successor is the task that replaces it.</summary>
 /// <remarks>A successor is prepared once it has reached Docker's task state Ready, and only has to start.</remarks>
 internal enum SlotPhase
 {
@@ -68,10 +68,8 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             slots, slot => slot with { Phase = slot.FindPhase(plan, primaryLast, blocking, hasCanaryLimit) });
     }
 
-    /// <summary>
-    /// The first three checks forbid a handover, so they apply even if a successor exists. The last four decide whether
-    /// a successor is created. A suspended task may look idle or unready, so it comes first among those.
-    /// </summary>
+    /// <summary>The first three checks forbid a handover, so they apply even if a successor exists. The last four
+    /// decide whether one is created. A suspended task may look idle or unready, so it comes first there.</summary>
     private SlotPhase FindPhase(
         TaskPlan plan, Lazy<PrimaryLast> primaryLast, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
@@ -79,7 +77,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             return SlotPhase.Elsewhere;
         if (IsStranded(plan))
             return SlotPhase.Stranded;
-        // A task may become the primary while its successor is prepared. One that may start cannot be withdrawn.
+        // A task may become the primary while its successor is prepared. A successor that may start is never withdrawn.
         var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { MayStart: true };
         if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
             return SlotPhase.AwaitsStandbys;
@@ -96,7 +94,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             : SlotPhase.NeedsSuccessor;
     }
 
-    /// <summary>The task's data is on a drained node. Unlike an update, a drain respects a budget of 0.</summary>
+    /// <summary>Its data is on a drained node. Unlike an update, a drain respects a disruption budget of 0.</summary>
     public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { IsDrain: true }
         && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
 

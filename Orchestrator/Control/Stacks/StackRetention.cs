@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Keeps the secrets and configs that a stack's revisions need, and deletes them together. Pure.</summary>
-/// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
+/// <summary>Keeps copies of the secrets and configs (files) that a deployment removes (prunes), for as long as a
+/// rollback to one of the stack's revisions may need them. Pure. Each state is scoped to the namespace.</summary>
 public static class StackRetention
 {
     /// <summary>The versions of one pruned file must fit into a log entry of 8 MiB.</summary>
@@ -73,6 +73,7 @@ public static class StackRetention
         foreach (var stack in stacks)
         {
             var history = new StackRevisions(state, stack);
+            // Not while a client is still deploying (IsOpen), or if these changes retain a file for a rollback.
             if (history.Newest is { IsOpen: false } && !changes.Any(change => change.Value is PrunedFile)
                 && new StackObjects(state, stack).All.All(value => keys.Contains(value.Key)))
                 changes = changes.AddRange(Delete(state, stack, history.All).Where(row => keys.Add(row.Key)).ToList());

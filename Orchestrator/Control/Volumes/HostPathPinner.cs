@@ -7,9 +7,9 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Pins the services of one deployment to the nodes that have their project paths (relative bind mounts), like node
-/// affinity. The pin is stored in the service's row (<see cref="PlacementRecord"/>). A user is a service. Services that
-/// share data form a group. Each keeps its stored pin if it can; otherwise it joins the first allowed node that has its
-/// data or its group's, or else gets a new node. Pure; use one instance per decision.
+/// affinity. Services that share data form a group. Each keeps its stored pin if it can; otherwise it joins the first
+/// allowed node that has its data or its group's, or else gets a new node. A pin is only a guess until it is confirmed:
+/// a task has run on the node, or a user has chosen it. Pure; use one instance per decision.
 /// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 /// <param name="origin">the node that has the project folder, or is most likely to</param>
@@ -33,7 +33,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             return [];
         var user = new ServicePaths(spec, HostPathPins.HostPathsOf(spec));
         var pin = HostPathPins.RecordsIn(state, spec.Namespace).Select(row => row.Pin!).FirstOrDefault(
-            item => item.IsConfirmed && item.Paths.Any(user.Overlaps) && MayRunOn(state.Node(item.NodeId), user));
+            item => item.IsConfirmed && item.Paths.Any(user.Overlaps) && MayRunOn(item, user, state));
         if (pin is null || user.AllowsFailover || user.NeedsSeveralNodes)
             return [];
         pin = pin with { Paths = user.Paths.RemoveAll(path => !pin.Overlaps(path.Source)) };
@@ -42,22 +42,25 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> users)
     {
-        foreach (var user in users.Where(u => u is { NeedsSeveralNodes: true, AllowsFailover: false, Paths: [_, ..] }))
+        var withoutFailover = users.Where(user => !user.AllowsFailover).ToList();
+        foreach (var user in withoutFailover.Where(one => one.NeedsSeveralNodes && !one.Paths.IsEmpty))
             if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
-                Warnings.Add($"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
+                Warnings.Add(
+                    $"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
                     + "each node needs its own copy. For a file, use a config instead");
-        foreach (var group in ServicePaths.Groups(users.Where(user => !user.AllowsFailover && !user.NeedsSeveralNodes)))
+        foreach (var group in ServicePaths.Groups(withoutFailover.Where(user => !user.NeedsSeveralNodes)))
         {
             var unpinned = group.Where(user => !TryKeepPin(user) && !StaysUnpinned(user)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
-            foreach (var user in unpinned.OrderBy(user => user.Paths.IsEmpty).ThenBy(user => NodesFor([user]).Count))
+            foreach (var user in unpinned.OrderBy(one => one.Paths.IsEmpty).ThenBy(one => NodesFor([one]).Count))
                 Choose(user, group);
         }
         return PlacementRecords.Changes(state, _rows.Values, now);
     }
 
-    /// <param name="node">null if it was removed: the service then waits for its data</param>
-    private static bool MayRunOn(Node? node, ServicePaths user) => node is null || PlacementFit.Allows(node, user.Spec);
+    /// <summary>True also if the pin's node was removed: the service then waits for its data.</summary>
+    private static bool MayRunOn(HostPathPin pin, ServicePaths user, StateSnapshot state) =>
+        state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, user.Spec);
 
     /// <returns>false if the service is not pinned yet</returns>
     private bool TryKeepPin(ServicePaths user)
@@ -65,9 +68,10 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (user.Paths.IsEmpty || HostPathPins.StoredFor(state, user.Spec) is not { Paths.IsEmpty: false } pin)
             return false;
         var exists = state.ServiceNamed(user.Spec.Name) is not null;
+        // A confirmed pin also passes to a recreated service with the same paths. A guess must still fit the spec.
         var isKept = pin.IsConfirmed
             ? exists || pin.Paths.Any(old => user.Overlaps(old) || user.Paths.Any(path => path.Name == old.Name))
-            : exists && MayRunOn(state.Node(pin.NodeId), user);
+            : exists && MayRunOn(pin, user, state);
         if (!isKept)
             return false;
         var earlier = pin.Paths.ExceptBy(user.Paths.Select(path => path.Source), path => path.Source);
@@ -79,13 +83,14 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     private bool StaysUnpinned(ServicePaths user)
     {
         if (LastNodesOf(user.Spec).Skip(1).Any())
-            return true;
+            return true; // it has written on several nodes
         if (state.ServiceNamed(user.Spec.Name)?.Spec is not { } stored)
             return false;
         if (user.Paths.IsEmpty)
             return true;
         if (ServiceOptions.VolumeFailover.Of(stored) || HostPathPins.Of(state, stored) is not null)
             return false;
+        // True if the running service already binds these sources, or binds others at the same targets.
         var targets = user.Spec.Template.AllMounts()
             .Where(mount => user.Paths.Any(path => path.Source == MountPaths.HostPathOf(mount)))
             .Select(mount => mount.Target).ToHashSet();
@@ -104,16 +109,21 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         var sharers = _rows.Values.UnionBy(stored, row => row.Key)
             .Where(row => row.Key != user.Key && row.Pin!.Paths.Any(user.Overlaps))
             .OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!)).ToList();
+        // By preference: the node of its own data, of services with the same paths, of its group, of its group's data.
         var candidates = DataNodesOf(user).Select(PinTo)
             .Concat(sharers.Select(row => row.Pin!))
             .Concat(group.Select(other => _rows.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>())
             .Concat(group.SelectMany(DataNodesOf).Select(PinTo));
-        var pin = candidates.FirstOrDefault(item => MayRunOn(state.Node(item.NodeId), user)) ?? NewPin(user, group);
+        var pin = candidates.FirstOrDefault(item => MayRunOn(item, user, state)) ?? NewPin(user, group);
         Put(user, pin with { Paths = user.Paths });
-        if (user.Paths.IsEmpty)
-            return;
+        if (!user.Paths.IsEmpty)
+            AddWarnings(user, pin, sharers.FindAll(row => HostPathPins.ShareData(atOrigin, row.Pin!)));
+    }
+
+    private void AddWarnings(ServicePaths user, HostPathPin pin, List<PlacementRecord> sharers)
+    {
         var (name, source) = (user.Spec.Name, user.Paths[0].Source);
-        if (sharers.Find(row => row.Pin!.NodeId != pin.NodeId && HostPathPins.ShareData(atOrigin, row.Pin)) is { } peer)
+        if (sharers.Find(row => row.Pin!.NodeId != pin.NodeId) is { } peer)
             Warnings.Add($"{name} and {peer.DisplayName} mount the same path, but constraints or volumes keep them on "
                 + $"nodes {pin.Hostname} and {peer.Pin!.Hostname}: they will not see each other's files");
         foreach (var nodes in user.NodesWithContent.Where(nodes => !nodes.Contains(pin.Hostname)))
@@ -130,7 +140,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         var nodes = NodesFor(group);
         if (nodes.Count == 0)
             nodes = NodesFor([user]);
-        // Only project paths are known to be on the client's node.
+        // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.
         if (nodes.Count > 0 && group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
             nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
         else if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))

@@ -48,9 +48,7 @@ public static class LabelNames
 
     public const string TaskId = "swarmnet.task.id";
 
-    /// <summary>
-    /// <c>TASK/NAME</c>, on a pod's containers except the main one. The task ID keeps an image from forging it.
-    /// </summary>
+    /// <summary><c>TASK/NAME</c>, on a pod's other containers. The task ID keeps an image from forging it.</summary>
     public const string PodContainer = "swarmnet.task.member";
 
     /// <summary>The namespace of a task. Always set, so that neither a spec nor an image can supply it.</summary>
@@ -65,10 +63,7 @@ public static class LabelNames
     /// <summary>On an engine's volume: the id of the cluster's volume.</summary>
     public const string VolumeId = "swarmnet.volume.id";
 
-    /// <summary>
-    /// The networks to connect before the container starts, as JSON. Present if the engine could not attach them at
-    /// creation.
-    /// </summary>
+    /// <summary>JSON: the networks to connect before the start, if the engine could not do so at creation.</summary>
     public const string PendingNetworks = "swarmnet.joins";
 
     /// <summary>Present if the container's log is raw, which the engine's container list does not show.</summary>

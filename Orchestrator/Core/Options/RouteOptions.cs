@@ -4,7 +4,7 @@ using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The <see cref="GatewayOptions"/> that need version 0.4 on the managers and nodes.</summary>
+/// <summary>HTTP gateway options, like Ingress annotations, that need version 0.4 on managers and nodes.</summary>
 public static class RouteOptions
 {
     public const int Format = Formats.DataSafety;
@@ -120,7 +120,7 @@ public static class RouteOptions
     public static IEnumerable<ServiceOption> ActiveIn(IReadOnlyDictionary<string, string>? labels) =>
         All.Where(option => labels?.GetValueOrDefault(option.Label) is { } text && option.IsActive(text));
 
-    /// <summary>A node without <see cref="Ability"/> must refuse the service's requests.</summary>
+    /// <summary>The spec has an option that is unsafe to ignore, so older nodes must refuse its requests.</summary>
     public static bool ExcludesOlderNodes(ServiceSpec spec) =>
         ActiveIn(spec.Labels).Any(option => option != Compress && option != ErrorPages);
 

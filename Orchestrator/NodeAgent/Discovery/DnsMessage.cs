@@ -52,7 +52,7 @@ internal static class DnsMessage
         var hosts = ImmutableArray.CreateBuilder<DnsTarget>();
         for (var answers = Number(response, 6); answers > 0; answers--)
         {
-            at = ReadName(response, at).End;
+            at = ReadName(response, at).End; // then: type (2 bytes), class (2), TTL (4), data length (2), data
             var data = Slice(response, at + 10, Number(response, at + 8));
             if (Number(response, at) == (int)type)
                 hosts.Add((type, data.Length) switch

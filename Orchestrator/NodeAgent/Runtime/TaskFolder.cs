@@ -15,7 +15,7 @@ public sealed record TaskFolder(
     /// <summary>The folder has an executable file, but its file system is mounted <c>noexec</c>.</summary>
     public bool IsNoExec { get; init; }
 
-    /// <summary>Uploaded files and folders.</summary>
+    /// <summary>The files and folders that <c>stack deploy</c> has uploaded for relative bind mounts.</summary>
     public ImmutableArray<HostedFile> Unpacked { get; init; } = [];
 
     public string SecretsPath => System.IO.Path.Combine(Path, "secrets");
@@ -36,10 +36,8 @@ public sealed record TaskFolder(
         IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.Program, LibC.X_OK) != 0),
     };
 
-    /// <summary>
-    /// For a process task: lifts <c>noexec</c> from this folder by a bind mount onto itself. If the daemon may not
-    /// mount, the task can still read its files.
-    /// </summary>
+    /// <summary>For a task that runs as a host process: lifts <c>noexec</c> from this folder by a bind mount onto
+    /// itself. If the daemon may not mount, the task can still read its files.</summary>
     internal void AllowExecution()
     {
         if (IsNoExec && LibC.mount(Path, Path, null, LibC.MS_BIND, null) == 0)
@@ -96,6 +94,6 @@ public sealed record TaskFolder(
 /// <param name="Target">in a container</param>
 public sealed record HostedFile(string Path, string Target, bool IsExecutable)
 {
-    /// <summary>For a folder: one of its executable files.</summary>
+    /// <summary>The file on which <c>noexec</c> is tested. For a folder: one of its executable files.</summary>
     public string Program { get; init; } = Path;
 }

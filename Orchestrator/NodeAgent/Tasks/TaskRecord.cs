@@ -39,7 +39,7 @@ public sealed record TaskRecord
     /// <summary>When the task began draining its connections before a stop.</summary>
     [Key(9)] public DateTimeOffset? DrainingSince { get; init; }
 
-    /// <summary>Included in every status from the preparation on.</summary>
+    /// <summary>A message for the user from the task's preparation. Included in every later status.</summary>
     [Key(10)] public string Notice { get; init; } = "";
 
     /// <summary>The result of the readiness probe, if there is one.</summary>
@@ -57,7 +57,7 @@ public sealed record TaskRecord
     /// <summary>Boot id of the host when the task was started or, before that, assigned.</summary>
     [Key(15)] public string Boot { get; init; } = "";
 
-    /// <summary>Null unless the task's port is detected and it has listened on one.</summary>
+    /// <summary>The result of automatic port detection; null if it is off, or the task has not listened yet.</summary>
     [Key(16)] public PortScan? Scan { get; init; }
 
     /// <summary>Null for a task with one container, and until a pod's first inspection.</summary>
@@ -119,11 +119,9 @@ public sealed record TaskRecord
         Notice = notice, Assignment = Assignment with { RegistryAuth = "" },
     };
 
-    /// <summary>
-    /// The record to use after an agent restart. The saved state may predate an order to stop and replace the task,
-    /// so a task that had not started waits until the managers resend their assignments. An exclusive task (never two
-    /// per slot) also waits for them before it restarts its containers.
-    /// </summary>
+    /// <summary>The record to use after an agent restart. The saved state may predate an order to stop and replace the
+    /// task, so a task that had not started is held at Ready until the managers resend their assignments. An exclusive
+    /// task (never two per slot) also waits for them before it restarts its containers.</summary>
     public TaskRecord AfterRestart() =>
         Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete
         && (Status.State <= TaskState.Starting || MayRestartExclusively())

@@ -15,7 +15,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
 {
     private readonly SnapshotReads _reads = new(context.Env);
     private ReceivedSnapshot? _received = context.Received;
-    private bool _failed;
+    private bool _failed; // set during each write, so that it stays set if the write throws
 
     /// <summary>The member's identity and its last saved hard state.</summary>
     public StoredMember Member { get; private set; } = context.Member;

@@ -47,10 +47,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
             env.Disk.FlushDirectory(env.Directory);
     }
 
-    /// <summary>
-    /// Deletes snapshots that are older than the loaded one and whose key is gone. Versions up to 0.2 could leave them
-    /// behind at a power cut.
-    /// </summary>
+    /// <summary>Deletes superseded snapshots whose key is gone, which a power cut could leave up to v0.2.</summary>
     public void DropKeyless()
     {
         var older = Indexes().Where(index => index < Newest).Select(index => DataFiles.Snapshot(env.Directory, index));

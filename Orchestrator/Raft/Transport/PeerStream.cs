@@ -5,7 +5,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>One stream to another member, from its hello to its end.</summary>
+/// <summary>One HTTP/2 request to another Raft member. Its body carries a handshake (hello), then messages.</summary>
 internal sealed class PeerStream : IDisposable
 {
     private readonly PeerOptions _options;
@@ -28,18 +28,21 @@ internal sealed class PeerStream : IDisposable
     /// <exception cref="PeerRefusedException">the peer rejected the stream</exception>
     /// <exception cref="HttpRequestException">the connection failed or broke</exception>
     /// <exception cref="IOException">the connection broke</exception>
-    public async Task RunAsync(PeerHello hello, PeerQueue queue, CallWatchdog end, Action opened, CancellationToken ct)
+    public async Task RunAsync(
+        PeerHello hello, PeerQueue queue, CallWatchdog end, Action opened, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var reading = new CancellationTokenSource();
         var writing = Task.CompletedTask;
-        var content = new PushContent((body, unread) => writing = end.WatchBodyAsync(PushContent.WriteBodyAsync(
-            ended => WriteAsync(body, hello, queue, ended), reading, unread, lifetime.Token)));
+        var content = new PushContent((body, bodyClosed) => writing = end.WatchBodyAsync(
+            PushContent.WriteBodyAsync(
+                token => WriteAsync(body, hello, queue, token), reading, bodyClosed, lifetime.Token)));
         try
         {
             using var response = await OpenAsync(content, EndAsync, lifetime.Token);
             opened();
             await using var reply = await response.Content.ReadAsStreamAsync(reading.Token);
+            // The peer sends no data, so this waits until it ends the stream.
             await reply.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, reading.Token);
         }
         catch (OperationCanceledException) when (reading.IsCancellationRequested && !ct.IsCancellationRequested)
@@ -61,7 +64,7 @@ internal sealed class PeerStream : IDisposable
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<HttpResponseMessage> OpenAsync(PushContent content, Func<Task> end, CancellationToken ct)
+    private async Task<HttpResponseMessage> OpenAsync(PushContent content, Func<Task> endBody, CancellationToken ct)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
         timeout.CancelAfter(_options.OpenTimeout);
@@ -80,7 +83,7 @@ internal sealed class PeerStream : IDisposable
             {
                 var refusal = new PeerRefusedException(
                     (int)response.StatusCode, await RefusalText.ReadAsync(response, timeout.Token));
-                await end();
+                await endBody(); // disposing the response first could hang the HTTP/2 client
                 throw refusal;
             }
         }

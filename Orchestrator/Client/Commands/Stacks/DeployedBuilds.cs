@@ -30,12 +30,13 @@ internal static class DeployedBuilds
         }
         if (plan is { BuildableImages.Count: 0 })
             return plan;
-        // An image with a name of its own may also come from a registry, or from "image push".
+        // With --resolve-image always, a named image is looked up again: it may come from a registry or "image push".
         var resolves = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
         var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
             .Where(image => (image.Built && !resolves) || unnamed.Contains(KeyOf(image.Name)))
             .ToLookup(image => KeyOf(image.Name));
         plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => deployed.Contains(KeyOf(image)) });
+        // If several services have deployed an image name, each prefers its own image.
         foreach (var spec in plan.Services.Select(service => service.Spec))
             foreach (var container in spec.TaskTemplate.Containers())
                 if (container.Image is { } name && plan.BuildableImages.Contains(name)
@@ -54,7 +55,8 @@ internal static class DeployedBuilds
     private static string KeyOf(string image) =>
         ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
 
-    private static void Keep(Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto kept)
+    private static void Keep(
+        Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto kept)
     {
         container.Image = kept.Image;
         if (container != spec.TaskTemplate!.ContainerSpec)

@@ -14,7 +14,7 @@ internal sealed class StackDeployment
     private readonly List<StackRequest> _last;
     private readonly DeploymentLog _log;
     private readonly List<StackRequest> _deferred = [];
-    private IReadOnlyList<StackRequest>? _ordered;
+    private IReadOnlyList<StackRequest>? _ordered; // null unless the managers have validated and ordered the requests
     private IReadOnlyDictionary<string, ulong> _revisions = ImmutableDictionary<string, ulong>.Empty;
     private StepwiseDeployment? _stepwise;
 
@@ -29,17 +29,18 @@ internal sealed class StackDeployment
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
     }
 
-    /// <inheritdoc cref="DeploymentClient.GetDeploymentBasisAsync"/>
+    /// <summary>The state index from before the stack was read, for conflict detection; null sends stepwise.</summary>
     public required ulong? Basis { get; init; }
 
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
-    /// <summary>Prefers a run without a namespace, since inner requests that select none inherit this one's.</summary>
+    /// <summary>The command context for API calls. Prefers one without a namespace, which requests inherit.</summary>
     private Invocation Run =>
         (_steps.FirstOrDefault(ns => ns.Existing.Address.Namespace is null) ?? _steps[0]).Existing;
 
-    private DeploymentDto Header => new() { Stack = _steps[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
+    private DeploymentDto Header =>
+        new() { Stack = _steps[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
 
     private string Source => _steps[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
@@ -59,7 +60,7 @@ internal sealed class StackDeployment
             ns.Steps = await LegacyDeployment.PreviewAsync(ns, ct);
     }
 
-    /// <param name="submissions">null submits only once</param>
+    /// <param name="submissions">retries the submission; null submits only once</param>
     /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
     public async Task SendAsync(Submissions? submissions, bool waits, CancellationToken ct)
     {
@@ -85,6 +86,7 @@ internal sealed class StackDeployment
         return _stepwise?.FinishAsync(ct) ?? Task.CompletedTask;
     }
 
+    /// <summary>Puts the writes of the namespaces themselves first, and the finishing requests last.</summary>
     private List<StackRequest> WithOuterRequests(IEnumerable<StackRequest> requests) =>
         [.. _parts.Select(part => part.Namespace).OfType<StackRequest>(), .. requests, .. _last];
 
@@ -97,7 +99,7 @@ internal sealed class StackDeployment
         }
         catch (CliException e) when (isPreview && e.Code == ErrorCodes.Forbidden)
         {
-            // A role that may plan but not write exists only to show differences, as in the review of a change.
+            // A role that may plan but not write still gets a preview, as for the review of a change.
             foreach (var verb in (string[])["create", "update"])
                 if ((await Run.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
                     throw;

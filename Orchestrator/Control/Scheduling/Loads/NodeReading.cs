@@ -5,11 +5,11 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Scheduling.Loads;
 
-/// <summary>A node's latest sample, compared with the tasks that the node has now.</summary>
+/// <summary>Predicts a node's resource usage from its latest sample and the tasks that it has now.</summary>
 /// <remarks>
-/// A task is "warm" if the sample fully reflects it, and "new" otherwise. The prediction is the host's usage, minus
-/// ended tasks, plus what new tasks are still expected to add. The list of new tasks is updated incrementally, because
-/// reading all tasks of each changed node costs more than the placements.
+/// A task is "warm" if it had run for <see cref="WarmUp"/> when the sample was taken, and "new" otherwise. The
+/// prediction is the host's smoothed usage, minus ended tasks, plus the usage that new tasks are yet to add. The list
+/// of new tasks is updated incrementally, because rereading all tasks of each changed node costs more than placement.
 /// </remarks>
 internal sealed class NodeReading
 {
@@ -36,10 +36,10 @@ internal sealed class NodeReading
         LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!.Value),
         (rest, task) => rest - LoadVector.Of(task.Rates));
 
-    /// <summary>The usage that is used for ranking, minus the lower of the prediction and the latest sample.</summary>
+    /// <summary>How much less the host may use: down to the lower of its smoothed and its latest usage.</summary>
     public LoadVector Below { get; private set; }
 
-    /// <summary>The higher of the prediction and the latest sample, minus the usage that is used for ranking.</summary>
+    /// <summary>How much more the host may use: up to the higher of its smoothed and its latest usage.</summary>
     public LoadVector Above { get; private set; }
 
     /// <summary>The part of the last prediction that is assumed for services without samples.</summary>
@@ -53,28 +53,28 @@ internal sealed class NodeReading
         var isNewSample = !ReferenceEquals(sample, _lastInput);
         if (!isNewSample && ReferenceEquals(tasks, _tasks))
             return false;
-        var before = _warmSince;
+        var oldWarmSince = _warmSince;
         if (isNewSample)
         {
             (_lastInput, Sample, _background) = (sample, sample?.Predicted is null ? null : sample, null);
             _warmSince = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
         }
-        // Under a later sample, warm tasks stay warm.
-        var isUpdated = _tasks is not null && _warmSince >= before
+        // Warm tasks stay warm unless the new sample is older or missing.
+        var isIncremental = _tasks is not null && _warmSince >= oldWarmSince
             && (ReferenceEquals(_tasks, tasks) || TryUpdate(_tasks, tasks, isNewSample));
         _tasks = tasks;
-        if (!isUpdated)
-            Scan(tasks);
-        else if (isNewSample)
+        if (isIncremental && !isNewSample)
+            return true; // only new tasks have changed, and Predict adds those
+        if (isIncremental)
             RemoveWarmTasks();
         else
-            return true;
+            Scan(tasks);
         Read(tasks);
         return true;
     }
 
     /// <summary>The host's usage, without ended tasks, and with the expected usage of new ones.</summary>
-    /// <param name="demands">the estimates of the present snapshot; a task's estimate is kept until they change</param>
+    /// <param name="demands">each service's expected usage per task; cached until another instance is passed</param>
     public LoadVector Predict(TaskDemands demands, StateSnapshot state)
     {
         var (used, estimated) = (_measured, default(LoadVector));
@@ -154,15 +154,15 @@ internal sealed class NodeReading
             return;
         }
         var (report, sampledNew, ended) = (Sample.Report, ReadNewTasks(), default(LoadVector));
-        if (report.Tasks.Length > _warmTasks + sampledNew)
+        if (report.Tasks.Length > _warmTasks + sampledNew) // further entries may be of tasks that have ended
             foreach (var entry in report.Tasks)
                 if (tasks.GetValueOrDefault(entry.TaskId.Value)?.Status.State.HoldsResources() != true)
                     ended += LoadVector.Of(entry.Rates);
-        var predicted = LoadVector.Of(Sample.Predicted!.Value);
-        var latest = report.Host is { } host ? LoadVector.Of(host) : predicted;
-        var (low, high) = (predicted.AtMost(latest), predicted.AtLeast(latest));
+        var smoothed = LoadVector.Of(Sample.Predicted!.Value);
+        var latest = report.Host is { } host ? LoadVector.Of(host) : smoothed;
+        var (low, high) = (smoothed.AtMost(latest), smoothed.AtLeast(latest));
         // Only the latest sample includes all that the new tasks use.
-        var used = sampledNew > 0 ? high : predicted;
+        var used = sampledNew > 0 ? high : smoothed;
         (_measured, Below, Above) = (used - ended, used - low, high - used);
     }
 

@@ -40,10 +40,8 @@ public sealed record HttpService
 [MessagePackObject]
 public sealed record HoldPolicy
 {
-    /// <summary>
-    /// A request after this time without one is reported to the leader at once. No idle time is shorter, so the leader
-    /// learns of every request that competes with scaling to zero.
-    /// </summary>
+    /// <summary>A request after this much idle time is reported to the leader at once. No idle timeout is shorter, so
+    /// the leader learns of every request that competes with scaling to zero.</summary>
     public static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
 
     [Key(0)] public TimeSpan Timeout { get; init; }
@@ -133,10 +131,7 @@ public sealed record GatewayPolicy
 
     [Key(2)] public ImmutableArray<GatewayHeader> ResponseHeaders { get; init; } = [];
 
-    /// <summary>
-    /// Lines of an htpasswd file; null for no authentication. Empty refuses everyone. A secret: never logged, and
-    /// sealed on disk.
-    /// </summary>
+    /// <summary>htpasswd lines; null for no authentication; empty denies all. Never log; encrypted on disk.</summary>
     [Key(3)] public string? BasicAuth { get; init; }
 
     /// <summary>In CIDR notation; empty allows all clients.</summary>

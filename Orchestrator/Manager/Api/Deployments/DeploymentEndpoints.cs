@@ -9,7 +9,10 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>Validates all requests of a deployment against one snapshot, and stores them in one transaction.</summary>
+/// <summary>
+/// Plans or submits a stack deployment. Its API requests (calls) are dry-run on a scratch copy of the state, to find an
+/// order in which all are accepted. A submission then stores them in one transaction, and starts over on a conflict.
+/// </summary>
 internal sealed class DeploymentEndpoints(ApiContext context)
 {
     private const int MaxRequests = 50_000;
@@ -83,7 +86,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
             }
             var services = calls.Where(call => call.WritesService).ToLookup(call => call.Namespace, call => call.Name);
             if (!await commit.TryStoreAsync(search, writes, services, revision, ct))
-                continue;
+                continue; // the state has changed since the copy was taken
             foreach (var index in commit.Deferred)
                 plan.Results[index].Deferred = true;
             foreach (var index in order.Where(item => plan.Results[item] is { Status: null } or { Deferred: true }))
@@ -98,7 +101,8 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     private static IEnumerable<string> NamespacesOf(List<DryRunRequest> calls) =>
         calls.Where(call => call.IsInNamespace).Select(call => call.Namespace).Distinct();
 
-    /// <summary>Fails if the stack has changed since the version (Basis) from which the client planned.</summary>
+    /// <summary>Optimistic concurrency: fails if the stack, or a service that the client left out as unchanged, was
+    /// written after Basis, the state index at which the client read it.</summary>
     private static void RequireBasis(DeploymentDto deployment, List<DryRunRequest> calls, ScratchCluster scratch)
     {
         if (deployment is { Stack: { } stack, Basis: { } basis } && NamespacesOf(calls)

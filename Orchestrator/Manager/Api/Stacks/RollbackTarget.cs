@@ -11,7 +11,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Api.Stacks;
 
 /// <summary>
-/// Resolves a revision's objects to the current ids of their networks and files. A hook is a Helm hook job. Pure.
+/// The stack revision to which a rollback returns. Maps its specs to the current IDs of networks, secrets and configs
+/// (files), and selects the jobs that must not run again: Helm hooks and Compose migrations. Pure.
 /// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
@@ -28,17 +29,15 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Like Helm, a rollback does not repeat the migrations of an earlier release.</summary>
     public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
-    /// <summary>
-    /// A job that other services wait for: Compose's form of a hook. It is skipped, because an earlier migration often
-    /// fails on a newer schema, or reverts it. It does run if its revision failed, as it may never have run, or if it
-    /// replaces a migration that would otherwise still start.
-    /// </summary>
+    /// <summary>A job that other services wait for. An old migration often fails on a newer schema, or reverts it, so
+    /// it is skipped. It does run if its revision failed, as it may never have run, or if it replaces a migration that
+    /// would otherwise still start.</summary>
     public bool IsOneShot(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
         && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !WouldStart(recorded);
 
     public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsOneShot(recorded);
 
-    /// <summary>Version 0.3 stored a hook as a plain Job, so any Job that was pruned may be one.</summary>
+    /// <summary>Version 0.3 stored a Helm hook as a plain Kubernetes Job, so any removed Job may be one.</summary>
     public bool MayBeHook(ServiceSpec recorded)
     {
         if (IsHook(recorded))

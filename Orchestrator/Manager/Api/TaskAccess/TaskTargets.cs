@@ -19,6 +19,7 @@ internal static class TaskTargets
             // A task stays in Starting until it is healthy, which is when users most want to look inside.
             .Where(task => task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running }
                 || (!task.Status.State.IsTerminal() && Runs(task, container)))
+            // False sorts first: prefer a node that is up, a task that is not stopping, and a running container.
             .OrderBy(task => NodeOf(state, task)?.IsDown != false)
             .ThenBy(task => task.Desired > TaskState.Complete)
             .ThenBy(task => !Runs(task, container))
@@ -74,7 +75,8 @@ internal static class TaskTargets
         {
             var suffix = text[(dot + 1)..];
             if (state.ServiceNamed(text[..dot]) is { } service
-                && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, suffix)).ToList() is [_, ..] tasks)
+                && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, suffix)).ToList()
+                    is [_, ..] tasks)
                 return tasks;
         }
         if (WithOrdinal(state, text) is { } replicas)

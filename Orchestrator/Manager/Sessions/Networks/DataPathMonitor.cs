@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// Records whether a node that is down still forwards traffic. If so, <see cref="ServiceRoutes"/> keeps a service's
-/// last tasks on that node in the load balancer, and keeps the DNS names and routes of the node's stateful tasks.
+/// Probes whether a node that is down still responds on the overlay network (its data path). If so,
+/// <see cref="ServiceRoutes"/> keeps routing to a service's last tasks there, and keeps stateful tasks' DNS names.
 /// </summary>
 internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter writer)
 {
@@ -35,7 +35,7 @@ internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter wri
     {
         var state = context.Store.Current;
         if (state.Format < Formats.Volumes)
-            return;
+            return; // managers before version 0.3 cannot store the result
         var down = state.Nodes.Values.Where(node => IsProbed(state, node)).ToArray();
         if (down.Length == 0)
             return;

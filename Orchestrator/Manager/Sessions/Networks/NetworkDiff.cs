@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>The routes as sent to a node's agent.</summary>
+/// <summary>The routing state (nodes, services, tasks, DNS names, certificates) as sent to an agent.</summary>
 /// <param name="Networks">the networks that were sent to the agent</param>
 internal sealed record RouteView(Routes Routes, ImmutableArray<NetworkId> Networks)
 {

@@ -7,10 +7,8 @@ namespace Orchestrator.Manager.Sessions.Volumes;
 /// <summary>The volume information that an agent receives. Pure.</summary>
 internal static class AssignedVolumes
 {
-    /// <summary>
-    /// Points the mounts at the node's active copies (a copy is a volume's data on one node). The managers rewrite the
-    /// mounts, so that agents of every version use the right copy.
-    /// </summary>
+    /// <summary>Points the mounts at the node's active copies. A copy is a Docker volume with the data of a cluster
+    /// volume. The managers rewrite the mounts, so that agents of every version use the right copy.</summary>
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {
         foreach (var (name, mount) in VolumeMounts.Of(state, task))
@@ -27,6 +25,7 @@ internal static class AssignedVolumes
                 Source = EngineNames.DisplayName(volume.EngineName), // the agent adds the prefix
                 Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
             };
+            // The agent refuses to start a task whose required volume is missing.
             var isRequired = volume is { IsActive: true, IsCreated: true }
                 && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always
                 && !assignment.RequiredVolumes.Contains(VolumeReference.To(volume));
@@ -41,6 +40,7 @@ internal static class AssignedVolumes
                     : assignment.RequiredVolumes,
             };
         }
+        // A database that is loading a restored dump must get no traffic.
         return DumpLoads.HasWithheldPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }
 

@@ -8,8 +8,8 @@ namespace Orchestrator.Manager.Usage.History;
 internal sealed record HistorySources(bool IsLeader, ImmutableArray<string> Addresses);
 
 /// <summary>
-/// Fills the gaps in this manager's usage history. A follower fetches from the leader. The leader fetches from all
-/// other managers, and only then downsamples, so that its own gaps do not reach the coarser tiers (resolutions).
+/// Fills the gaps in this manager's usage history: frames, one per time step, at several resolutions (tiers). A
+/// follower fetches from the leader. The leader fetches from all others before it downsamples, so gaps do not spread.
 /// </summary>
 internal sealed partial class HistoryReplication(
     HistoryStore history, Func<HistorySources> sources,

@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <summary>Derives the DNS records of service names, which correspond to Kubernetes Services. Pure.</summary>
 internal static class ServiceNameRecords
 {
-    /// <inheritdoc cref="NamedNetwork.ServiceNames"/>
+    /// <summary>By <c>DNSNAME.NAMESPACE</c>. An object that is itself named DNSNAME wins, then the oldest.</summary>
     internal static Dictionary<string, DnsServiceName[]> On(
         RoutedNetwork network, NetworkView view, NameBackends backends) =>
         view.Names.Values.Where(name => name.Spec.Network == network.Id)
@@ -18,7 +18,7 @@ internal static class ServiceNameRecords
     internal static string HostOf(RoutedTask task, NetworkAddress address) =>
         task.Aliases.LastOrDefault()?.ToLowerInvariant() ?? address.Address.Replace('.', '-');
 
-    /// <summary>The virtual IPs of its services' primaries. With several, clients must name the service.</summary>
+    /// <summary>The virtual IPs that lead to the primary database replica of each of the name's services.</summary>
     private static NetworkAddress[] PrimariesOf(RoutedName name, NameBackends backends) =>
     [
         .. backends.ServicesOf(name).SelectMany(service => service.Endpoints)
@@ -33,13 +33,14 @@ internal static class ServiceNameRecords
             .GroupBy(task => HostOf(task.Task, task.Address))
             .ToDictionary(group => group.Key, group =>
             {
+                // A task and its replacement may share a host name; a serving task wins.
                 var best = group.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
                 var subdomain = best.First().Task.Subdomain;
                 return new DnsHost(
                     DnsTables.Named(best.Select(task => task.Address), network), best.First().IsPublished,
                     subdomain.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
             });
-        if (PrimariesOf(name, backends) is [var primary])
+        if (PrimariesOf(name, backends) is [var primary]) // with several, clients must name the service
             hosts.TryAdd("primary", new DnsHost(
                 DnsTables.Named([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
         return new DnsServiceName(

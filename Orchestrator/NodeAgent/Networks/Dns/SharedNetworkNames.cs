@@ -1,9 +1,7 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// Gives each namespace its own DNS names on a shared network. An unqualified name never resolves to another namespace,
-/// so no service can capture the traffic of another team's service.
-/// </summary>
+/// <summary>Gives each namespace its own DNS view of a network that namespaces share. An unqualified name never
+/// resolves to another namespace, so no service can capture the traffic of another team's service.</summary>
 internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
 {
     /// <summary>The suffix after <c>NAME.NAMESPACE</c>.</summary>
@@ -27,7 +25,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
         return names;
     }
 
-    /// <summary>The key of the client's network in the table. The per-namespace views have negative keys.</summary>
+    /// <summary>The table key of the client's view, which is added on first use. Views have negative keys.</summary>
     /// <param name="ns">the client's namespace; null until the managers report it: no unqualified names then</param>
     public int NumberOf(RoutedNetwork network, string? ns)
     {
@@ -37,7 +35,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
             return number;
         var (common, names) = (table.Networks[network.Number], _unqualified.GetValueOrDefault((network.Id, ns)) ?? []);
         var suffix = SuffixOf(ns);
-        // Reverse lookups return the unqualified names of the client's own namespace.
+        // Reverse lookups return only IsTask names, and should return the unqualified ones of the client's namespace.
         foreach (var (name, addresses) in common.Names)
             names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
                 ? addresses with { IsTask = false }

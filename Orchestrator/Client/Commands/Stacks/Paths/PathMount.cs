@@ -3,7 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>A path relative to the Compose file that becomes a volume, or a secret with its files (upload).</summary>
+/// <summary>A relative bind mount source of a Compose file. It is replaced by a volume, by an upload (a secret that
+/// holds its files), or by a volume that the upload fills.</summary>
 /// <param name="Volume">null for a read-only upload</param>
 internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, string? Volume)
 {
@@ -17,7 +18,7 @@ internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, strin
 /// <summary>Where a container sees a <see cref="PathRoot"/>, or a part of it.</summary>
 internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, string Subpath)
 {
-    /// <summary>Adds the mount points of everything that the container mounts below this one.</summary>
+    /// <summary>Adds nested mounts' mount points to the upload: Docker cannot create them if it is read-only.</summary>
     public void AddMountPoints(List<PathMount> all)
     {
         var container = Use.Container;
@@ -37,7 +38,7 @@ internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, stri
         }
     }
 
-    /// <param name="secret">null if nothing is uploaded</param>
+    /// <param name="secret">the secret that holds the upload; null if nothing is uploaded</param>
     public void AddToContainer(string? secret, FileTargetDto owner)
     {
         var container = Use.Container;

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
 /// <summary>
-/// Before Linux 5.14, closing a listener resets the connections that it has not accepted yet, even if the next proxy
-/// listens on the same port.
+/// Steers new connections to the next proxy process, which shares the port by SO_REUSEPORT. Before Linux 5.14 (no
+/// tcp_migrate_req), closing a listener resets the connections that it has not accepted yet.
 /// </summary>
 internal static class ListenerHandover
 {
