@@ -25,7 +25,6 @@ public sealed record ErrorDto
     public IReadOnlyList<string>? ConflictsWith { get; set; }
 }
 
-/// <summary>A driver and its options: log drivers, volume drivers, secret drivers.</summary>
 public sealed record DriverDto
 {
     public string? Name { get; set; }

@@ -22,7 +22,7 @@ internal static class ProgressEvaluator
 
     public static ServiceProgress Evaluate(Observation service)
     {
-        // A replacement on a node that is down, or newer than the node list, still shows that its slot has not ended.
+        // Includes replacements that IsCounted omits (node down, or not yet listed): their slots have not ended.
         var replaced = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task)).Select(task => task.Slot)
             .ToHashSet();
         var slots = service.Tasks
@@ -31,11 +31,11 @@ internal static class ProgressEvaluator
             .OrderBy(group => group.Key, StringComparer.Ordinal)
             .Select(DesiredTaskFirst)
             .ToLookup(tasks => OccupiesSlot(tasks[0]));
-        var current = slots[true].ToList();
+        var (current, vacant) = (slots[true].ToList(), slots[false]);
         var total = service.IsGlobal ? current.Count : service.Desired;
         var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
         if (!service.IsGlobal)
-            AddEmptySlots(shown, slots[false].Select(tasks => FailureSummary(null, tasks))
+            AddEmptySlots(shown, vacant.Select(tasks => FailureSummary(null, tasks))
                 .Where(reason => reason.Length > 0).ToList(), total);
         var done = current.Count(tasks => IsDone(service, tasks));
         return new ServiceProgress(shown, done, total)
@@ -49,7 +49,7 @@ internal static class ProgressEvaluator
             service.IsJob || IsDesired(first) || (HasEnded(service, first) && !replaced.Contains(first.Slot));
     }
 
-    /// <summary>For a canary stage, in which the tasks of both revisions count.</summary>
+    /// <summary>During a canary update: all slots, old or new, have started, and replaced tasks have stopped.</summary>
     public static bool HasAllReplicas(Observation service)
     {
         var tasks = service.Tasks.Concat(service.Outdated).Where(task => IsCounted(service, task)).ToList();

@@ -2,7 +2,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>The flags of an allow-list. Removing the last caller leaves <c>none</c>, which denies all.</summary>
+/// <summary>
+/// The flags for the list of services that may call a service, as in a NetworkPolicy. Removing the last entry leaves
+/// the keyword <c>none</c>, which denies all. Removing <c>none</c> deletes the list, which allows all.
+/// </summary>
 internal static class AllowFromFlag
 {
     private static ServiceOption Option => NetworkPolicyOptions.AllowFrom;

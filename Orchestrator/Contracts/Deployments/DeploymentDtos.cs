@@ -3,7 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>The write requests of a deployment, in the order that the client prefers.</summary>
+/// <summary>
+/// The API writes of one stack deployment, in the order that the client prefers. The client posts them twice: for
+/// validation (a dry run that also orders them), and then as a submission, which stores them.
+/// </summary>
 public sealed record DeploymentDto
 {
     /// <summary>The size limit of the JSON document.</summary>
@@ -18,8 +21,8 @@ public sealed record DeploymentDto
     public string? Stack { get; set; }
 
     /// <summary>
-    /// The <see cref="FeaturesDto.Index"/> from before the client read the stack. The requests are refused with
-    /// <c>deployment_outdated</c> if another deployment has changed the stack since.
+    /// For optimistic concurrency: the <see cref="FeaturesDto.Index"/> from before the client read the stack. The
+    /// requests are refused with <c>deployment_outdated</c> if another deployment has changed the stack since.
     /// </summary>
     public ulong? Basis { get; set; }
 
@@ -35,7 +38,6 @@ public sealed record DeploymentRequestDto
     /// <summary>Null for the namespace of the enclosing request.</summary>
     public string? Namespace { get; set; }
 
-    /// <summary>The name of the object.</summary>
     public string? Name { get; set; }
 
     /// <summary>The route's request body. The secrets and configs of a service are looked up by name.</summary>
@@ -44,7 +46,7 @@ public sealed record DeploymentRequestDto
     /// <summary>The route's query parameters, except for the version.</summary>
     public IReadOnlyDictionary<string, string>? Query { get; set; }
 
-    /// <summary><c>change</c> (default), <c>prune</c> or <c>finish</c>.</summary>
+    /// <summary>One of <see cref="DeploymentPhases"/>; the default is <c>change</c>.</summary>
     public string? Phase { get; set; }
 
     /// <summary>The indexes of earlier changes that must precede this one.</summary>
@@ -56,9 +58,7 @@ public sealed record DeploymentRequestDto
     /// <summary>Update the service even if its spec is unchanged.</summary>
     public bool Force { get; set; }
 
-    /// <summary>
-    /// The validation has skipped this update, so it has no body. The service must not have changed since the basis.
-    /// </summary>
+    /// <summary>Validation found no change, so there is no body. The service must still be as at the basis.</summary>
     public bool Unchanged { get; set; }
 
     /// <summary>The value of the route's header <c>X-Registry-Auth</c>.</summary>
@@ -69,10 +69,10 @@ public static class DeploymentPhases
 {
     public const string Change = "change";
 
-    /// <summary>Follows the changes, unless one of them needs something that this removal releases.</summary>
+    /// <summary>Removals. They follow the changes, unless a change needs something that a removal releases.</summary>
     public const string Prune = "prune";
 
-    /// <summary>Follows all other phases.</summary>
+    /// <summary>Cleanup after all other phases, such as the removal of secrets and configs.</summary>
     public const string Finish = "finish";
 }
 
@@ -100,16 +100,13 @@ public sealed record DeploymentStatusDto
     public const string Failed = "failed";
     public const string Superseded = "superseded";
 
-    /// <summary>
-    /// <c>running</c>, <c>paused</c> while canaries await their promotion, <c>succeeded</c>, <c>failed</c> or
-    /// <c>superseded</c>.
-    /// </summary>
+    /// <summary>One of the constants above. <c>paused</c> means that canaries await their promotion.</summary>
     public string State { get; set; } = "";
 
-    /// <summary>What it waits for, why it has failed, or which revision has superseded it.</summary>
+    /// <summary>What the deployment waits for, why it has failed, or which revision has superseded it.</summary>
     public string? Message { get; set; }
 
-    /// <summary>The number of the revision that has superseded it.</summary>
+    /// <summary>The number of the revision that has superseded this one.</summary>
     public ulong? Successor { get; set; }
 
     public IReadOnlyList<string>? Warnings { get; set; }
@@ -127,7 +124,7 @@ public sealed record DeployedImageDto
 
     public IReadOnlyList<PlatformDto>? Platforms { get; set; }
 
-    /// <summary>A deployment has built it.</summary>
+    /// <summary>The image was built by a deployment.</summary>
     public bool Built { get; set; }
 
     /// <summary>The number of the last successful revision; absent if the service has the image now.</summary>
@@ -148,7 +145,7 @@ public sealed record DeploymentResultDto
 
     public IReadOnlyList<string>? Warnings { get; set; }
 
-    /// <summary>The response to <c>bind paths</c>.</summary>
+    /// <summary>For the action <c>bind paths</c>, which pins relative bind mounts to the node with the data.</summary>
     public BoundPathsDto? Paths { get; set; }
 
     /// <summary>The service already has the spec.</summary>

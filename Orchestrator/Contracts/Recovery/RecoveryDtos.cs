@@ -3,7 +3,6 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>A request for a cluster backup.</summary>
 public sealed record BackupRequestDto
 {
     /// <summary>The secret passphrase that encrypts the backup.</summary>

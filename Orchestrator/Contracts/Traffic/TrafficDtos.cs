@@ -30,9 +30,7 @@ public sealed record ServiceTrafficDto
 
 public sealed record CallerTrafficDto
 {
-    /// <summary>
-    /// <c>gateway</c>, <c>service</c>, or <c>other</c>: containers, removed services and other namespaces together.
-    /// </summary>
+    /// <summary>"gateway", "service" or "other" (containers, removed services and other namespaces together).</summary>
     public string Kind { get; set; } = "";
 
     /// <summary>The service's name; for the other kinds, the kind.</summary>

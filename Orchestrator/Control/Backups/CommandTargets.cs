@@ -5,8 +5,8 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses the task for a dump or restore command. The command runs long after its author was authorized, so it
-/// records the author's permissions, and is rejected in a task that has gained more.
+/// Chooses the task in which a backup executes its dump or restore command. The command runs long after its author was
+/// authorized, so it records the author's permissions, and is rejected in a task that has gained more.
 /// </summary>
 public static class CommandTargets
 {
@@ -16,9 +16,8 @@ public static class CommandTargets
         var view = state.In(run.Namespace);
         var running = VolumeHolds.UsersOf(view, copy)
             .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
-        // Readers and jobs, such as an exporter, are used only if there is no other task.
-        var best = running.GroupBy(task => task.Run > 0 || !VolumeMounts.Of(view, task).Any(
-            mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)).MinBy(group => group.Key)?.ToArray()
+        // Tasks of jobs, and read-only users such as an exporter, are chosen only if there is no other task.
+        var best = running.GroupBy(task => task.Run > 0 || !MountsWritable(task)).MinBy(group => group.Key)?.ToArray()
             ?? throw StorageException.Conflict(NoTask(run.Volume));
         if (best.DistinctBy(task => task.ServiceId).Count() > 1)
             throw StorageException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
@@ -28,11 +27,14 @@ public static class CommandTargets
             ? best[0]
             : throw StorageException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
                 + "that the author of the command lacked: a user who may enter the task must set the command again");
+
+        bool MountsWritable(ServiceTask task) =>
+            VolumeMounts.Of(view, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
     }
 
     public static string NoTask(string volume) => $"no running task mounts volume {volume}, so the command cannot run";
 
-    /// <summary>The host permissions and service accounts of the task, and of services linked by sharing.</summary>
+    /// <summary>Host permissions and service accounts of the task and of all that share a network or volumes.</summary>
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };

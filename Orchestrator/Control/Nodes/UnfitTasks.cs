@@ -11,12 +11,12 @@ namespace Orchestrator.Control.Nodes;
 internal sealed record UnfitTask(ServiceTask Task, StopCause Cause, string Reason);
 
 /// <summary>
-/// Finds the tasks to evict after a node change: first those with unmet constraints or lost named resources. If the
-/// node is still over capacity, evicts by lowest priority, then youngest, and only where that helps. Pure.
+/// Finds the tasks to evict after a node change: first those whose constraints are unmet or whose generic resource (a
+/// GPU, say) is gone. If the node is still over capacity, evicts by lowest priority, then youngest, if it helps. Pure.
 /// </summary>
 public static class UnfitTasks
 {
-    /// <summary>Omits running tasks with unmet constraints: their services move them within their limits.</summary>
+    /// <summary>Omits running non-job tasks with unmet constraints: their services move them gradually.</summary>
     internal static ImmutableArray<UnfitTask> Find(StateSnapshot state, Node node)
     {
         if (!IsDescribed(node))
@@ -58,7 +58,7 @@ public static class UnfitTasks
             && state.Nodes.Values.Any(node => node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null);
     }
 
-    /// <summary>For a task with an unmet constraint: its stop would use up the disruption budget for good.</summary>
+    /// <summary>For a task with an unmet constraint: with no replacement, its disruption would never end.</summary>
     public static bool StaysForBudget(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.HasBudget(state, task) && !HasOtherNode(state, task);
 
@@ -81,7 +81,7 @@ public static class UnfitTasks
         return lost is null ? null : $"node {node.Description.Hostname} no longer has {lost.Kind}={lost.Unit}";
     }
 
-    /// <param name="staying">in eviction order</param>
+    /// <param name="staying">the tasks that hold resources on the node, in eviction order</param>
     private static IEnumerable<UnfitTask> OverCapacity(List<Occupant> staying, Node node, double overcommit)
     {
         var usage = staying.Aggregate(

@@ -1,14 +1,14 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The eligible nodes for all groups with the same <see cref="PoolKey"/>, best first. Reused across groups and runs,
-/// so placing a group does not scan every node.
+/// A scheduler cache of the eligible nodes, best first, for all groups (batches of identical pending tasks) with the
+/// same <see cref="PoolKey"/>. It is reused across scheduling runs; a new pool gives the same results.
 /// </summary>
 /// <remarks>
-/// Most groups have one task and a cluster may have thousands of nodes, so ranking all nodes per group would dominate
-/// the cost. Groups with the same key rank nodes identically, except for a few group-specific nodes, which
-/// <see cref="RankedPlacement"/> ranks separately. A node has a leaf if it passes the fixed filters. It is in that
-/// leaf's heap while it has capacity and is not parked. A pool is only a cache: a new one gives the same results.
+/// Most groups have one task, so ranking thousands of nodes per group would dominate the cost. Only the few nodes that
+/// rank differently for a group are left to <see cref="RankedPlacement"/>. The pool is a tree with a level per spread
+/// preference and a heap in each leaf. A node belongs to a leaf if it passes the fixed filters (those that ignore its
+/// usage). It is in the heap while it has capacity and is not parked (set aside for the current group).
 /// </remarks>
 internal sealed class NodePool
 {
@@ -65,24 +65,25 @@ internal sealed class NodePool
             yield return branch = branch.Child(_request.BranchOf(candidate.Node, level));
     }
 
-    /// <summary>Applies all node changes since the last call.</summary>
+    /// <summary>Applies the table's journal of changed nodes and, if the pool ranks by them, measured loads.</summary>
     public void CatchUp(GroupNodes group)
     {
-        if (_request.Demand is not null && _table.Journal.Count - _seen > _table.Count)
+        var ranksByLoad = _request.Demand is not null;
+        if (ranksByLoad && _table.Journal.Count - _seen > _table.Count)
             ReevaluateAll(group);
-        else if (_request.Demand is not null)
+        else if (ranksByLoad)
             ApplyLoadChanges();
         for (; _seen < _table.Journal.Count; _seen++)
         {
             var node = _table.Journal[_seen];
-            if (node < 0)
+            if (node < 0) // ~index: the node itself has changed, not only its reserved resources
                 Replace(group, _table[~node]);
             else if (_leaves[node] is not null)
                 Reevaluate(group, _table[node]);
         }
     }
 
-    /// <summary>Parks the leaf's best node: takes it out of the heap until the next group.</summary>
+    /// <summary>Takes the leaf's best node out of the heap until <see cref="Restore"/>.</summary>
     public void ParkTop(PlacementBranch leaf)
     {
         _parked.Add(leaf.Nodes.Top);
@@ -98,7 +99,7 @@ internal sealed class NodePool
         _parked.Clear();
     }
 
-    /// <summary>A changed load moves a node within its heap, but never in or out.</summary>
+    /// <summary>A load reorders a heap, but adds or removes no node. In a new epoch, any load may differ.</summary>
     private void ApplyLoadChanges()
     {
         var loads = _table.Loads;
@@ -132,7 +133,6 @@ internal sealed class NodePool
         (_epoch, _seenLoads) = (_table.Loads.Epoch, _table.Loads.Changes.Count);
     }
 
-    /// <summary>Handles a change of the node itself, as opposed to its usage.</summary>
     private void Replace(GroupNodes group, Candidate candidate)
     {
         if (_positions[candidate.Index] != RankedNodes.Absent)

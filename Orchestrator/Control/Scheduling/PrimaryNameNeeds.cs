@@ -2,10 +2,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Avoids nodes before version 0.4, which forward queries for <c>primary.SERVICE</c> upstream. Pure.</summary>
+/// <summary>
+/// The DNS name <c>primary.SERVICE</c> leads to a replicated database's primary. Nodes before version 0.4 forward it to
+/// upstream DNS, so tasks on a network with such a name must avoid these nodes. Pure.
+/// </summary>
 internal static class PrimaryNameNeeds
 {
-    /// <param name="networks">the task's networks</param>
     public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
         foreach (var network in networks)

@@ -1,7 +1,6 @@
 namespace Orchestrator.Control.Usage;
 
-/// <summary>A service's values are sums over its tasks, except where noted. Units are those of
-/// <see cref="UsageRates"/>.</summary>
+/// <summary>A service's values are sums over its tasks, unless noted. Units: see <see cref="UsageRates"/>.</summary>
 public enum UsageMetric
 {
     Cpu = 0,

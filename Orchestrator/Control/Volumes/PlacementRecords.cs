@@ -2,10 +2,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Records each slot's last node, in one row per service. Bounds the rows' size and number. Pure.</summary>
+/// <summary>
+/// Records the node on which each slot (replica number) last ran, for data that no volume object tracks, such as bind
+/// mounts. Each service has one <see cref="PlacementRecord"/> (a table row), which outlives the service. Pure.
+/// </summary>
 public static class PlacementRecords
 {
-    /// <summary>Higher slots rely on the task history.</summary>
+    /// <summary>Bounds the size of a row. Higher slots rely on the task history.</summary>
     public const int MaxSlots = 100;
 
     /// <summary>The table may have this many more rows than there are services.</summary>
@@ -20,6 +23,7 @@ public static class PlacementRecords
         SortedDictionary<string, PlacementRecord>? rows = null;
         foreach (var task in tasks)
         {
+            // The row also holds the pin: the one node that has the service's relative bind mounts.
             if (!state.Placements.IsEmpty && HostPathPins.StoredFor(state, state.SpecOf(task)) is not null)
                 HostPathPins.UpdateFrom(state, task, rows ??= new(StringComparer.Ordinal));
             if (task.PinnedNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
@@ -34,7 +38,6 @@ public static class PlacementRecords
         return rows is null ? [] : Changes(state, rows.Values, now);
     }
 
-    /// <summary>The stored record, or a new one.</summary>
     public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
         state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };

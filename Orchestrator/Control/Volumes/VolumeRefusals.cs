@@ -4,13 +4,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Refusals shared by volume commands. A hold reserves a copy for a move, a backup or a restore.</summary>
+/// <summary>The errors that several volume commands share.</summary>
 public static class VolumeRefusals
 {
     public static StorageException NotFound(string name) =>
         StorageException.Missing($"volume {EngineNames.DisplayName(name)} not found");
 
-    /// <summary>For a request that needs one volume, but names a slot template.</summary>
+    /// <summary>For a request that needs one volume, but gives a name template with a volume per replica.</summary>
     public static string TemplateProblem(StateSnapshot state, string ns, string template)
     {
         const int MaxNames = 20;
@@ -22,6 +22,7 @@ public static class VolumeRefusals
             + (names.Length > MaxNames ? $" and {names.Length - MaxNames} more" : "");
     }
 
+    /// <summary>Throws if a move, backup or restore has locked the volume on any of its nodes.</summary>
     public static void RequireNoHold(IEnumerable<Volume> copies)
     {
         if (copies.Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null) is { } text)

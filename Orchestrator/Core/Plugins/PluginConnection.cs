@@ -23,7 +23,6 @@ internal sealed class PluginConnection(string socket, PluginRedaction redaction,
     public Task<PluginResponse> PostAsync(PluginCall call, CancellationToken ct) =>
         SendAsync(_calls, call.Route, call.Body, call.MaxResponseBytes, ct);
 
-    /// <inheritdoc cref="PostAsync"/>
     public Task<PluginResponse> ProbeAsync(CancellationToken ct) =>
         SendAsync(_probes, "/v1/health", body: null, MaxProbeBytes, ct);
 

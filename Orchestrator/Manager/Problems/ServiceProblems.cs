@@ -51,15 +51,16 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private Problem? OfReplicas(Service service)
     {
-        // Otherwise each run of a failing job would open the problem again.
+        // A failed job is skipped, or else each of its runs would raise the problem again.
         if (service.Job?.Runs.LastOrDefault(run => !run.IsOpen) is { Outcome: JobOutcome.Failed })
             return null;
         // A global task on a lost node is ignored, because the node is reported separately.
-        var wanted = state.TasksOf(service.Id).Values.Where(task =>
+        var desired = state.TasksOf(service.Id).Values.Where(task =>
             task.Desired <= TaskState.Complete && !(task.PinnedNode is not null && NodeFitness.IsLost(state, task)));
-        var crashLoop = wanted.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
+        var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
-        var slots = service.Spec.Mode.IsJob ? [] : wanted.GroupBy(task => task.SlotKey).ToList();
+        // A slot is one replica. A job has none to keep ready, so only its crash loops are reported.
+        var slots = service.Spec.Mode.IsJob ? [] : desired.GroupBy(task => task.SlotKey).ToList();
         var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
         var ready = slots.Count(slot => slot.Any(Serves));
         var stuck = slots.Where(slot => !slot.Any(Serves)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
@@ -86,7 +87,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>Classifies a task that does not serve: false if it is still starting, or was meant to stop.</summary>
     private bool IsStuck(ServiceTask task)
     {
-        // A final exit with code 0 is a problem only for a server.
+        // An exit with code 0 and no restart is a problem only if the service has a domain or an ingress port.
         if (task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task))
             return state.Service(task.ServiceId) is { } server
                 && (GatewayOptions.Domains.IsSet(server.Spec) || !server.IngressPorts.IsEmpty);
@@ -106,7 +107,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit);
     }
 
-    /// <summary>A backup, restore or move reserves (holds) a volume, and has its own timeouts and problems.</summary>
+    /// <summary>A backup, restore or move locks (holds) a volume, and has its own timeouts and problems.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
         task.Suspension is not null || task.IsIsolated || VolumeHolds.HasStopped(task)
         || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeHeld(task));

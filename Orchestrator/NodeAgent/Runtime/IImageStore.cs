@@ -10,15 +10,15 @@ public interface IImageRuntime
 }
 
 /// <summary>
-/// The images that swarmnet pulled or pushed to this node. Other images are never changed or removed. Every method
-/// throws <see cref="RuntimeException"/> when it fails.
+/// The images that swarmnet pulled, or that were pushed straight to this node without a registry. Other images are
+/// never changed or removed. A transfer is an image's byte stream. Failures throw <see cref="RuntimeException"/>.
 /// </summary>
 public interface IImageStore
 {
     /// <summary>Newest first.</summary>
     ImmutableArray<PushedImage> Pushed { get; }
 
-    /// <summary>The images that this node cannot pull and waits for.</summary>
+    /// <summary>The images that this node cannot pull, and requests from other nodes.</summary>
     IEnumerable<PeerImage> Requested { get; }
 
     /// <summary>Where the engine stores images and containers; empty until it has responded.</summary>
@@ -27,7 +27,7 @@ public interface IImageStore
     /// <summary>Called after <see cref="Pushed"/> or <see cref="Requested"/> may have changed.</summary>
     Action Changed { get; set; }
 
-    /// <summary>Counts the lowest layers that a transfer of the image may omit.</summary>
+    /// <summary>Counts the image's base layers that this node already has, so that a transfer may omit them.</summary>
     Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct);
 
     /// <summary>Stores the whole image or nothing.</summary>
@@ -49,10 +49,10 @@ public interface IImageStore
     /// <summary>Forgets the images that were removed externally, or loads them from their archives.</summary>
     Task RefreshAsync(CancellationToken ct);
 
-    /// <summary>Protects exactly the pushed ones among these images from the engine's prune.</summary>
+    /// <summary>Protects the needed pushed images from <c>docker image prune</c>, and releases all others.</summary>
     Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct);
 
-    /// <summary>Archives exactly these pushed images outside the engine.</summary>
+    /// <summary>Keeps archives outside the engine of these pushed images, and of no others.</summary>
     /// <param name="hasSpace">whether a directory has this many free bytes</param>
     Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct);
 

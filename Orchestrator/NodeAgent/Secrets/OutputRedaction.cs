@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Secrets;
 /// <summary>Keeps secret variables out of the line of output that a task's status quotes.</summary>
 internal static class OutputRedaction
 {
-    /// <summary>In a line that is too short to have been cut, a shorter match is a coincidence.</summary>
+    /// <summary>The shortest end of a secret to hide at the start of a line that is too short to be cut.</summary>
     private const int MinFragment = 4;
 
     /// <param name="task">the assignment as it applies to this container</param>
@@ -34,7 +34,8 @@ internal static class OutputRedaction
     /// <summary>Replaces each line of each secret, and the end of one whose beginning was cut off.</summary>
     public static string Redact(string line, IEnumerable<string> secrets)
     {
-        var shortest = Encoding.UTF8.GetByteCount(line) >= OutputTail.MaxBytes / 2 ? 1 : MinFragment;
+        var mayBeCut = Encoding.UTF8.GetByteCount(line) >= OutputTail.MaxBytes / 2;
+        var shortest = mayBeCut ? 1 : MinFragment; // in a complete line, a shorter match is a coincidence
         line = line.TrimStart('\uFFFD'); // the rest of a character that was cut
         var isHidden = new bool[line.Length];
         foreach (var part in secrets.SelectMany(secret => secret.ReplaceLineEndings("\n")

@@ -3,9 +3,10 @@ using MessagePack;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// A stopping task has left load balancing, and proxies may queue all other requests until it has ended. If a request
-/// takes long, the task reports <see cref="TaskStatus.AwaitsLongRequest"/> to get new ones meanwhile. Then it leaves
-/// load balancing again, and the new requests get their own grace period. Pure.
+/// Keeps one slow request from stalling a service. While a stopping task drains, it is out of load balancing, and
+/// proxies may queue all other requests. So a slow drain has three phases: (1) drain for <see cref="Threshold"/>;
+/// (2) report <see cref="TaskStatus.AwaitsLongRequest"/>, to rejoin load balancing until the slow requests or the
+/// grace period end; (3) leave again, and drain the newer requests with a new grace period. Pure.
 /// </summary>
 [MessagePackObject]
 public sealed record LongRequests
@@ -18,7 +19,7 @@ public sealed record LongRequests
     /// <summary>When the task first left load balancing. It rejoins only within a grace period from then.</summary>
     [Key(0)] public DateTimeOffset Since { get; init; }
 
-    /// <summary>The proxy-side addresses of the requests that are awaited, or have had their grace period.</summary>
+    /// <summary>The proxy-side addresses of the slow requests. Phase 2 waits for them; phase 3 ignores them.</summary>
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
     /// <returns>null if the ordinary drain applies</returns>
@@ -28,17 +29,19 @@ public sealed record LongRequests
             return null;
         if (task.Status.AwaitsLongRequest)
             return AwaitRequests(task, seen, since, now);
-        // After leaving load balancing a second time, all nodes must learn of that before the drain.
+        // Phase 3 begins by waiting until all nodes know that the task has left load balancing again.
         if (task.LongRequests is not null && now >= since && now < since + TaskStepper.PropagationDelay)
             return new Step.Wait(since + TaskStepper.PropagationDelay);
-        var first = task.LongRequests?.Since ?? since;
-        // Leaving load balancing a second time takes longer than the rest of a short grace period.
-        if (seen.Requests.IsEmpty || now - since < Threshold || now + Threshold > first + task.Grace)
+        var firstDrain = task.LongRequests?.Since ?? since;
+        var hasSlowRequest = !seen.Requests.IsEmpty && now - since >= Threshold;
+        // Near the end of the grace period, rejoining and leaving again would take longer than waiting.
+        if (!hasSlowRequest || now + Threshold > firstDrain + task.Grace)
             return null;
-        var awaited = new LongRequests { Since = first, Peers = seen.Requests };
+        var awaited = new LongRequests { Since = firstDrain, Peers = seen.Requests };
         return Report(task, isAwaiting: true, now) with { LongRequests = awaited };
     }
 
+    /// <summary>Phase 2: polls the slow requests' connections. A backward clock step also ends the phase.</summary>
     private static Step AwaitRequests(
         TaskRecord task, InspectResult.Seen seen, DateTimeOffset since, DateTimeOffset now)
     {

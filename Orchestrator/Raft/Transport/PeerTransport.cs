@@ -63,10 +63,7 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
         _senders.GetValueOrDefault(member)?.Retry(address);
     }
 
-    /// <summary>
-    /// A discovered address at which the member's certificate was seen. The address that the member itself sends on
-    /// connecting replaces it.
-    /// </summary>
+    /// <summary>An address where discovery saw the member's certificate. The member's announcement wins.</summary>
     public void Suggest(MemberId member, string address)
     {
         if (!LinkTo(member).IsUp)

@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Has a manager validate and order a deployment's requests. A submission also stores them.</summary>
+/// <summary>Has a manager validate and order a deployment's writes: as a dry run, or to store (submit) them.</summary>
 internal static class RequestPlan
 {
     /// <summary>Above the manager's own limit, which allows for slow admission plugins.</summary>
@@ -14,9 +14,9 @@ internal static class RequestPlan
 
     /// <summary>Sets each <see cref="StackRequest.Result"/>.</summary>
     /// <param name="run">scoped to an existing namespace</param>
-    /// <param name="deployment">the header; this method adds the requests</param>
+    /// <param name="deployment">without its requests, which this method adds</param>
     /// <param name="source">for the error, such as "the manifests"</param>
-    /// <returns>null if the manager cannot take the requests together</returns>
+    /// <returns>null if the manager cannot take the requests as a batch, so they must be sent one by one</returns>
     /// <exception cref="CliException">lists all refusals</exception>
     public static async Task<DeploymentPlanDto?> PostAsync(
         Invocation run, IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source,

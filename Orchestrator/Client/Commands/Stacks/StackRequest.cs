@@ -22,13 +22,11 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     /// <summary>The output when it has taken effect, as docker stack deploy prints it.</summary>
     public IReadOnlyList<string> Lines { get; init; } = [];
 
-    /// <inheritdoc cref="DeploymentRequestDto.RegistryAuth"/>
     public string? RegistryAuth { get; init; }
 
     /// <summary>The DTO that the route takes.</summary>
     public object? Body { get; init; }
 
-    /// <inheritdoc cref="DeploymentRequestDto.Query"/>
     public IReadOnlyDictionary<string, string>? Query { get; init; }
 
     public string Phase { get; init; } = DeploymentPhases.Change;

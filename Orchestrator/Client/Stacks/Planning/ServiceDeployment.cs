@@ -4,10 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>
-/// Reads replicas, placement, resources and update policies from the <c>deploy</c> section and from the equivalent
-/// service-level keys.
-/// </summary>
+/// <summary>Reads a Compose service's <c>deploy</c> section, and the equivalent service-level keys.</summary>
 internal sealed class ServiceDeployment(Section service)
 {
     private readonly Section _deploy = service.Child("deploy")

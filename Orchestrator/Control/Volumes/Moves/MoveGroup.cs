@@ -7,8 +7,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>
-/// The volumes ("copies") on one node that must move together, because tasks mount several of them, and the slots that
-/// move with them. Pure.
+/// Checks a move of local volumes to another node. Volumes that one task mounts must move together, with the replicas
+/// (slots) that use them. A copy is a named volume on one node. A draft holds trial changes that are not stored. Pure.
 /// </summary>
 public sealed class MoveGroup
 {
@@ -19,7 +19,7 @@ public sealed class MoveGroup
     private readonly DateTimeOffset _now;
     private readonly List<Volume> _copies;
 
-    /// <summary>For each slot, a task like the one that will start on the target.</summary>
+    /// <summary>For each slot, a hypothetical task like the one that will start on the target.</summary>
     private readonly Dictionary<(ServiceId, int), ServiceTask> _successors = [];
 
     private ServiceTask? _globalUser;
@@ -62,7 +62,7 @@ public sealed class MoveGroup
         {
             if (_users.IsMissing(copy) || !copy.IsCreated)
                 return $"volume {copy.DisplayName} does not exist on node {copy.Hostname}";
-            // The move would make the copy the newest one.
+            // After a cluster restore, an unreported node may have newer data, which the moved copy would supersede.
             if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
                 return pending;
             if (_state.Standalones.Values.FirstOrDefault(
@@ -92,6 +92,7 @@ public sealed class MoveGroup
             if (draft.ActiveOn(copy.Name, target.Id) is not null)
                 return $"node {name} has a copy of volume {copy.DisplayName} of its own: see swarmnet volume ls"
                     + Namespaces.Flag(copy.Namespace);
+            // Simulates a finished move. The hold (the lock on the copies) is a placeholder.
             var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
             VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, hold), [copy]);
         }

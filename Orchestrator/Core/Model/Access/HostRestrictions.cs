@@ -1,8 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Host permissions that an author of a service lacked, and that only the scheduler or an agent can enforce.
-/// </summary>
+/// <summary>Limits on a service whose author lacked host permissions. The scheduler and agents enforce them.</summary>
 [Flags]
 public enum HostRestrictions
 {

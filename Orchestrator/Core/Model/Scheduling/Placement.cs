@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Where a task may run.</summary>
 [MessagePackObject]
 public sealed record Placement
 {

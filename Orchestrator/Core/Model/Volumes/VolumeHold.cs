@@ -2,14 +2,14 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Locks a copy (a volume on one node) for one operation. Reset, removal and others are refused.</summary>
+/// <summary>Locks a copy (a volume on one node) for a move, backup or restore, and so blocks other changes.</summary>
 [MessagePackObject]
 public sealed record VolumeHold
 {
-    /// <summary>The table of the operation's row.</summary>
+    /// <summary>The store table of the operation that owns the lock.</summary>
     [Key(0)] public required Table Table { get; init; }
 
-    /// <summary>The key of that row. The hold is released when the row is gone or the operation is over.</summary>
+    /// <summary>The operation's key in that table. The lock is released when it is deleted or has finished.</summary>
     [Key(1)] public required string Operation { get; init; }
 
     /// <summary>Completes "volume data is …", for example <c>being moved to node host2</c>.</summary>
@@ -18,20 +18,20 @@ public sealed record VolumeHold
     /// <summary>The tasks that mount the copy were requested to stop, and no new task is placed on it.</summary>
     [Key(3)] public bool StopsTasks { get; init; }
 
-    /// <summary>The longest <see cref="Suspension"/> of those tasks; null for as long as a leader renews it.</summary>
+    /// <summary>How long those tasks may stay stopped; null for as long as a leader renews the stop.</summary>
     [Key(4)] public TimeSpan? MaxDowntime { get; init; }
 
     /// <summary>The node has resumed one of those tasks, so the copy may have changed since the stop.</summary>
     [Key(5)] public bool IsBroken { get; init; }
 
     /// <summary>
-    /// A dump is being loaded into the active copy, whose tasks get no traffic. If that fails, the copy that it has
-    /// replaced, which has the same hold, becomes active again.
+    /// A restore is loading a database dump into the copy that tasks now mount, and those tasks get no traffic. If the
+    /// load fails, the tasks return to the previous copy, which has the same lock.
     /// </summary>
     [Key(6)] public bool IsLoading { get; init; }
 }
 
-/// <summary>A stored operation whose row outlives its holds.</summary>
+/// <summary>A stored operation whose record remains after it has released its locks.</summary>
 public interface IVolumeOperation
 {
     bool IsFinished { get; }

@@ -54,7 +54,6 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     internal Page<T>? Root =>
         _filter is null ? _root : throw new InvariantException("a filtered view cannot be compared or changed");
 
-    /// <exception cref="KeyNotFoundException">the key is absent</exception>
     public T this[string key] =>
         TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
 

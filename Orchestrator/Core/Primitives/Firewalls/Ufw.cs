@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Core.Primitives.Firewalls;
 
-/// <summary>Reads <c>ufw status verbose</c>. The daemon itself opens iptables for its interfaces.</summary>
+/// <summary>Parses <c>ufw status verbose</c>, and suggests the commands that open a node's cluster ports.</summary>
 internal sealed partial class Ufw(ILookup<string, string> report) : ActiveFirewall(report)
 {
     private const string Anywhere = "Anywhere";
@@ -32,7 +32,7 @@ internal sealed partial class Ufw(ILookup<string, string> report) : ActiveFirewa
         {
             var denial = RulesFor(traffic).FirstOrDefault();
             var ports = $"{traffic.Port}/{traffic.Protocol}";
-            // An explicit denial is overridden only for the node.
+            // TCP authenticates its clients, so it is opened to all. An explicit denial is lifted only for the peer.
             var source = traffic.Protocol == "tcp" && denial is null ? null : traffic.Source?.ToString();
             // The first matching rule wins. "allow" replaces a denial of the same traffic, and "prepend" would not.
             var replaces = denial is { Device: "" } && denial.Ports == ports && denial.Source == (source ?? Anywhere);

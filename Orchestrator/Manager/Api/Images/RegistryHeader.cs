@@ -10,7 +10,6 @@ internal static class RegistryHeader
     public const string Name = "X-Registry-Auth";
 
     /// <returns>the raw value; empty if the client states that it has no credentials; null if absent</returns>
-    /// <exception cref="ApiException">the header is too long</exception>
     public static string? Text(HttpContext http)
     {
         var header = http.Request.Headers[Name].ToString();

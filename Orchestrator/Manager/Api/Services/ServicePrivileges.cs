@@ -7,10 +7,10 @@ using Orchestrator.Manager.Api.Access;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>
-/// Prevents privilege escalation through deployments. Control of a service (changing or entering it) requires its host
-/// permissions, such as for bind mounts, and its service account's permissions, and those of all services that share a
-/// network or volumes with it. A "sharer" uses the network or volumes of a "source". A spec's restrictions record the
-/// host permissions that its author lacked.
+/// Prevents privilege escalation. To control (change or exec into) a service, a caller must hold the host permissions
+/// that it needs, such as for bind mounts, and its service account's permissions. The same goes for every service
+/// linked to it as by Docker's <c>--volumes-from</c> or <c>--network container:</c>, where a "sharer" uses the volumes
+/// or network of a "source". A spec's restrictions record the host permissions that its author lacked.
 /// </summary>
 internal static class ServicePrivileges
 {
@@ -21,7 +21,7 @@ internal static class ServicePrivileges
     private static readonly Permission Unchecked = new(Verb.Update, "service-image");
 
     /// <summary>Called for every transaction of the API, on each attempt.</summary>
-    /// <returns>the changes with the specs' restrictions, and with the objects that the decision depends on</returns>
+    /// <returns>the changes, with the specs' restrictions set and with preconditions against races</returns>
     public static ImmutableArray<Change> Admit(
         ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
     {
@@ -35,7 +35,7 @@ internal static class ServicePrivileges
                 case { Kind: ChangeKind.Delete, Table: Table.Services }:
                     RequireControl(manager, state, state.Services[change.Key]);
                     break;
-                case { Value: ServiceHook hook, BasedOn: 0 }:
+                case { Value: ServiceHook hook, BasedOn: 0 }: // BasedOn is 0 for a creation
                     RequireControl(manager, state, state.Service(hook.ServiceId)!, withFinishedTasks: true);
                     break;
                 case { Value: SwarmNetwork network, BasedOn: 0 } when HostNeeds.Of(network.Spec) is { } need:
@@ -67,7 +67,7 @@ internal static class ServicePrivileges
             RequireControl(manager, state, service);
     }
 
-    /// <summary>Authorizes a write, stores its restrictions, and adds guards against concurrent writes.</summary>
+    /// <summary>Authorizes a write, stores its restrictions, and adds guards (version preconditions).</summary>
     private static ImmutableArray<Change> AdmitWrite(
         ManagerContext manager, StateSnapshot state, Service next, ImmutableArray<Change> changes)
     {
@@ -76,6 +76,7 @@ internal static class ServicePrivileges
         if (AccountGuard(state, old, next) is { } accountGuard)
             guards.Add(accountGuard);
 
+        // Unchecked callers are examined too once access is set up, because their write can give a sharer new access.
         var isChecked = !caller.Has(Unchecked);
         var isUnprivileged = old is null && (isChecked || state.Access is not null)
             && IsUnprivileged(state, next, manager.TlsPort);
@@ -88,18 +89,11 @@ internal static class ServicePrivileges
 
         var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
         var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
-        // For an idle job, only its finished tasks show that the restriction would prevent it from running.
+        // A new restriction could prevent an idle job from running, which only its finished tasks show.
         if (old is not null && (restrictions & lacked & ~old.Spec.Restrictions) != HostRestrictions.None)
             RequireControl(manager, state, old, withFinishedTasks: true);
-        if (state.Access is { } access && !isUnprivileged)
-        {
-            var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
-            if (gainsAccess)
-                RequireTrustedSharers(caller, state, next);
-            // A transaction cannot require that a sharer or its source is absent, so a shared row orders these writes.
-            if (gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)))
-                guards.Add(Change.Update(access));
-        }
+        if (!isUnprivileged && AdmitSharing(manager, state, old, next, lacked) is { } sharingGuard)
+            guards.Add(sharingGuard);
 
         foreach (var guard in guards)
             if (!changes.Any(change => change.Table == guard.Table && change.Key == guard.Key))
@@ -107,6 +101,19 @@ internal static class ServicePrivileges
         return restrictions == next.Spec.Restrictions
             ? changes
             : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
+    }
+
+    /// <summary>Denies new access to untrusted sharers. No guard can require that a sharer or source is absent, so
+    /// racing writes are serialized by updating one common object. Returns that update; null if unneeded.</summary>
+    private static Change? AdmitSharing(
+        ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions lacked)
+    {
+        if (state.Access is not { } access)
+            return null;
+        var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
+        if (gainsAccess)
+            RequireTrustedSharers(manager.Caller, state, next);
+        return gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)) ? Change.Update(access) : null;
     }
 
     /// <returns>a precondition that the service account stays unchanged; null without an account</returns>
@@ -128,7 +135,7 @@ internal static class ServicePrivileges
         && !state.Claims.StartingWith(Claim.OnSource(created.Namespace, created.Spec.Name)).Any()
         && !HostNeeds.Of(created.Spec, state, apiPort).Any();
 
-    /// <summary>Concurrent writers already see the sources of a stored, restricted sharer.</summary>
+    /// <summary>The write links a restricted sharer to a source in a way that concurrent writers cannot see.</summary>
     private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
         old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(source));
 

@@ -5,10 +5,7 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Manager.Leader.Autoscaling;
 
-/// <summary>
-/// The leader's loop that refreshes forecasts, so that reading the history never delays a decision. It sleeps while no
-/// service uses prediction.
-/// </summary>
+/// <summary>Refreshes forecasts on the leader, so that history reads delay no decision. Sleeps if unused.</summary>
 internal sealed class ForecastLoop(StateStore store, IUsageHistory history, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);

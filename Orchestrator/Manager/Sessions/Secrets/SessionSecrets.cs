@@ -4,10 +4,7 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 
 namespace Orchestrator.Manager.Sessions.Secrets;
 
-/// <summary>
-/// Fetches the secrets of one session's tasks from their plugins. The fetches run in the background and the session
-/// only collects their results, so a slow plugin delays no assignment.
-/// </summary>
+/// <summary>Fetches an agent session's secrets from plugins in the background, so no assignment is delayed.</summary>
 /// <param name="wake">called from any thread when there is a result</param>
 internal sealed class SessionSecrets(NodeId node, SecretFetcher fetcher, Action wake) : IAsyncDisposable
 {

@@ -7,9 +7,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The nftables rules for one virtual address of a service name (like a Kubernetes Service). For each port, the share
-/// of tasks that are in the mesh is sent to the proxy, and the rest is balanced over the other tasks. A connection that
-/// no rule translates is refused, as for a service without tasks. Pure.
+/// The nftables chain for one virtual IP of a service name, like kube-proxy's for a ClusterIP. Per port, connections go
+/// to the service mesh proxy in proportion to the tasks in the mesh, and the rest by DNAT to the other tasks. A
+/// connection that no rule translates is refused, as for a service without tasks. Pure.
 /// </summary>
 internal static class NameChain
 {

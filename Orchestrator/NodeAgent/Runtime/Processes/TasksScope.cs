@@ -47,7 +47,7 @@ internal static class TasksScope
     private static bool HasPlaceholder(string group) =>
         ProcFiles.TryRead($"{group}/{Placeholder}/cgroup.procs").Length > 0;
 
-    /// <summary>Starts the keeper process, which outlives the daemon.</summary>
+    /// <summary>Starts the scope with the placeholder's process, which outlives the daemon.</summary>
     private static bool TryStart(string program, string group)
     {
         try

@@ -20,7 +20,7 @@ internal sealed record PathUse(string Name, PlannedService Service, ContainerSpe
 /// </summary>
 internal static class PathSelection
 {
-    /// <param name="onNodes">the paths that earlier deployments have mounted from the nodes</param>
+    /// <param name="onNodes">the paths that earlier deployments have bind-mounted on the nodes</param>
     /// <returns>the mounts that become uploads or volumes</returns>
     public static async Task<List<PathUse>> ChooseAsync(
         Invocation run, StackPlan plan, DeployedPaths deployed, IEnumerable<BoundPathDto> onNodes, CancellationToken ct)
@@ -32,32 +32,38 @@ internal static class PathSelection
             where mount.Type == "bind" && plan.ProjectPaths.ContainsKey(mount.Source!)
             select new PathUse(plan.ProjectPaths[mount.Source!], service, container, mount)).ToList();
         var mayMount = (await run.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
-        // Needs local files, which the web UI lacks. On a node itself, a new stack uses bind mounts if it may.
+        // Uploads need local files, which the web UI lacks. Run on a node, a new stack uses bind mounts if permitted.
+        var isRemote = run.Address.SocketPath is null;
         var prefersUploads = run.Context.PathExists(plan.Folder)
-            && (run.Address.SocketPath is null || !mayMount || deployed.HasUploadsOrVolumes);
+            && (isRemote || !mayMount || deployed.HasUploadsOrVolumes);
         var volumes = deployed.VolumePaths([.. uses.Select(use => use.Name)]);
+        // Earlier bind mounts remain, except for the read-only ones of removed services, which left no data.
         var bindMounts = onNodes.Where(path => path.Writable || deployed.HasService(path.Service))
             .Select(path => path.Name).Where(name => name.Length > 0).ToHashSet();
         // Project paths without a bind mount are the "device" options of volumes.
         bindMounts.UnionWith(plan.ProjectPaths.Values.Except(uses.Select(use => use.Name)));
-        foreach (var use in uses.Where(use => !deployed.IsInUse(use.Name) && !bindMounts.Contains(use.Name)))
+        var undecided = uses.Where(use => !deployed.IsInUse(use.Name) && !bindMounts.Contains(use.Name)
+            && !volumes.Exists(path => PathNames.Overlap(path, use.Name)));
+        foreach (var use in undecided)
         {
-            if (volumes.Exists(path => PathNames.Overlap(path, use.Name)))
-                continue;
             if (!prefersUploads || HasTemplate(use) || (mayMount && IsOnEveryNode(run, use)))
                 bindMounts.Add(use.Name);
-            else if (!use.Mount.ReadOnly && deployed.Bindings.RemovedWriters.Contains(use.Service.Spec.Name)
-                && !PathUploads.IsConfiguration(plan, [use], LocalTree.Read(run.Context, use.Source, [])))
+            else if (MayHaveLeftoverData(use))
             {
                 run.Error.WriteLine($"Warning: {use.Name} stays a path on the nodes, where the removed service "
                     + $"{use.Service.Spec.Name} may have left data. To start without that data, use a named volume.");
                 bindMounts.Add(use.Name);
             }
         }
-        // A parent of such a path stays a bind mount too, and so does everything in that parent.
+        // Overlapping paths must show the same files, so a bind mount's parent and all paths in it stay bind mounts.
         bindMounts.UnionWith(uses.FindAll(IsBindMount).Select(use => use.Name));
         return uses.FindAll(use => !IsBindMount(use));
 
+        bool MayHaveLeftoverData(PathUse use) => !use.Mount.ReadOnly
+            && deployed.Bindings.RemovedWriters.Contains(use.Service.Spec.Name)
+            && !PathUploads.IsConfiguration(plan, [use], LocalTree.Read(run.Context, use.Source, []));
+
+        // A path that is already deployed as an upload or a volume, or inside a volume, never becomes a bind mount.
         bool IsBindMount(PathUse use) => bindMounts.Any(name => PathNames.Overlap(name, use.Name))
             && !deployed.IsInUse(use.Name)
             && !volumes.Exists(path => PathNames.Within(path, use.Name) is not null && deployed.IsInUse(path));

@@ -10,10 +10,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 /// <param name="Cookies">cookies for the response, such as a renewed session</param>
 internal sealed record Approval(ImmutableArray<GatewayHeader> Headers, StringValues Cookies);
 
-/// <summary>
-/// Forward authentication: a request passes only if a task of another service responds with 2xx. While that service has
-/// no ready task, the request may be held (queued).
-/// </summary>
+/// <summary>Forward authentication: a request passes only if a task of another service responds with 2xx.</summary>
 internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId, Upstream> upstreams)
 {
     private const int MaxAttempts = 3;
@@ -29,6 +26,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
     private readonly Uri _url = new(auth.Url);
     private readonly Upstream? _server = auth.Server is null ? null : upstreams.GetValueOrDefault(auth.Server.Service);
 
+    /// <summary>While the authentication service has no ready task, the request may be held (queued).</summary>
     /// <returns>null if the request is to be forwarded</returns>
     public async Task<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests held)
     {

@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 internal sealed record TaskOrigin(IPAddress Address, IPAddress Node);
 
 /// <summary>
-/// Applies IP allow-lists. Overlay networks use the same private ranges as offices and VPNs, so a task's address alone
-/// proves nothing. A site is a service with a domain. Pure.
+/// Applies a domain's IP allow-list to gateway clients, which may be local tasks. Overlay networks use the same private
+/// ranges as offices and VPNs, so a task must meet more than the list. A site is the service behind the domain. Pure.
 /// </summary>
 internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
 {
@@ -31,10 +31,10 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
         var network = _networks.Where(pair => pair.Subnets.Contains(task.Address)).Select(pair => pair.Network)
             .FirstOrDefault();
         if (network?.Sites.Contains(site.Id) == true)
-            return true; // it can also reach the site directly
+            return true; // the task shares a network with the site, so it could bypass the gateway anyway
         if (client.Equals(task.Address))
-            return allowed.Contains(task.Node); // no trusted proxy is involved: the node must be listed too
-        // The range of a trusted proxy can also cover tasks by accident.
+            return allowed.Contains(task.Node); // the task itself is the client: its node must be listed too
+        // The task acts as a trusted proxy, maybe by accident: accept only the default or the site's namespace.
         return network is not null && (network.Namespace.Length == 0 || network.Namespace == site.Namespace);
     }
 }
