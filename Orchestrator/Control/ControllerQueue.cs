@@ -2,10 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control;
 
-/// <summary>
-/// The work queue of one controller. The caller supplies the time from a monotonic clock, and reports the outcome of
-/// each decision.
-/// </summary>
+/// <summary>One controller's work queue. The caller supplies monotonic time and each decision's outcome.</summary>
 public sealed class ControllerQueue(IController controller, Func<double> random)
 {
     /// <summary>Caps each wait: timers are limited to a few weeks, and the wall clock may be changed.</summary>

@@ -10,7 +10,6 @@ public sealed class TextTemplate
 
     private TextTemplate(ImmutableArray<TemplateNode> nodes) => _nodes = nodes;
 
-    /// <exception cref="TemplateException">the template is not valid</exception>
     public static TextTemplate Parse(string template) =>
         new(TemplateParser.Parse(template, isPortable: false, TemplateFunctions.Check));
 

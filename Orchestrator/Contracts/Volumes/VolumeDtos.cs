@@ -82,6 +82,7 @@ public sealed record NodeVolumeMovesDto
     public IReadOnlyList<string> Remaining { get; set; } = [];
 }
 
+/// <summary>A volume's data on one node. A stale copy has been replaced, as by a reset or a failover.</summary>
 public sealed record VolumeCopyDto
 {
     public const string InUse = "in use";

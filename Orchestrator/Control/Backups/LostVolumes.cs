@@ -7,8 +7,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Decides which volumes of a dead node <c>node replace</c> restores in one namespace. A copy is a volume's record for
-/// one node; its lineage changes when a reset or a failover replaces the data. Pure.
+/// Decides which volumes of a dead node <c>node replace</c> restores from backups, in one namespace. A copy is a named
+/// volume on one node; a stale copy has been replaced by another. Its lineage is the ID of its data, which survives a
+/// move or restore, but not a reset or failover. Pure.
 /// </summary>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
@@ -25,7 +26,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
     public IEnumerable<List<Volume>> Groups(DateTimeOffset now)
     {
-        // A dump being loaded (its earlier copy is stale) comes last: its task may wait for a volume not yet restored.
+        // While a database dump is loaded into its replacement, a copy is stale. Such a copy comes last, because its
+        // task may wait for a volume that is not yet restored.
         var remaining = Copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
             .OrderBy(copy => copy.IsStale).ToList();
         while (remaining is [var first, ..])
@@ -37,6 +39,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         }
     }
 
+    /// <returns>why the copy is not restored; null if it is</returns>
     public string? SkipReason(Volume copy)
     {
         var arguments = EngineNames.Arguments(copy.Name);

@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Certificates;
 
 /// <summary>
-/// The certificates that nodes receive. The leader copies those of every source into
-/// <see cref="StoredKinds.Certificates"/>, so the result depends only on the service and its hosts' rows. Pure.
+/// The TLS certificates that nodes receive for a service's domains. The leader copies each certificate, whatever its
+/// source, into <see cref="StoredKinds.Certificates"/>, so only the service and that table are read. Pure.
 /// </summary>
 public static class ServedCertificates
 {

@@ -24,20 +24,21 @@ internal static class AccessRules
             return spec;
         foreach (var option in Rules)
         {
-            var merged = Merge(spec, earlier, option, prefersEarlier);
-            if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec))
+            var merged = MergeOption(spec, earlier, option, prefersEarlier);
+            if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec)) // its settings come with it
                 merged = ForwardAuthOptions.Aggregate(
-                    merged, (next, other) => Merge(next, earlier, other, prefersEarlier));
+                    merged, (next, other) => MergeOption(next, earlier, other, prefersEarlier));
             spec = merged;
         }
         return spec;
     }
 
-    private static ServiceSpec Merge(ServiceSpec spec, ServiceSpec earlier, ServiceOption option, bool prefersEarlier)
+    private static ServiceSpec MergeOption(
+        ServiceSpec spec, ServiceSpec earlier, ServiceOption option, bool prefersEarlier)
     {
         var scoped = RouteOptions.Scoped.Of(spec);
         var items = scoped.Concat(RouteOptions.Scoped.Of(earlier)).Where(item => item.Option == option).ToList();
-        // Compute the desired value per host and path. Wider scopes come first; a narrower one is set if it differs.
+        // The value for each host and path, widest first. The first (any host, any path) becomes the plain label.
         var desired = (
             from path in items.Select(item => item.Path).Prepend("").Distinct().OrderBy(path => path.Length)
             from host in items.Select(item => item.Host).Prepend("").Distinct()
@@ -50,6 +51,7 @@ internal static class AccessRules
         var merged = ScopedOptions.WithItems(
             spec with { Labels = desired[0].Text is { } text ? labels.Add(option.Label, text) : labels },
             scoped.Where(item => item.Option != option));
+        // A narrower scope needs an item only if it would inherit another value.
         foreach (var (host, path, value) in desired.Skip(1))
             if (value != TextAt(merged, host, path))
                 merged = ScopedOptions.WithItems(

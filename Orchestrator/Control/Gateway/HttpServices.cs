@@ -31,6 +31,7 @@ public static class HttpServices
                 EjectAfter = HttpOptions.EjectAfter.Of(spec),
                 EjectFor = HttpOptions.EjectFor.Of(spec),
             },
+            // An older proxy reads only this policy and not the scopes, so it must deny all requests.
             Gateway = needsScopes ? GatewayPolicy.Closed : PolicyOf(state, service, spec),
             Scopes = needsScopes ? ScopesOf(state, service) : [],
             Pages =
@@ -42,7 +43,6 @@ public static class HttpServices
         };
     }
 
-    /// <summary>Its domains, then its redirects.</summary>
     public static ImmutableArray<HttpRoute> RoutesOf(StateSnapshot state, Service service) =>
     [
         .. GatewayOptions.RoutesOf(service.Spec)

@@ -6,9 +6,10 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Moves a route to another service of a stack only when that service is ready. The specs change at once. Until the
-/// takeover, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and the old one still serves it
-/// from <see cref="Service.FormerRoutes"/>. A route's name is its host and path. Pure.
+/// Moves an HTTP route between services of a stack without downtime. A route's name is its host and path, and its owner
+/// is the service whose spec has it. A deployment changes the owner at once, but the traffic moves (the takeover) only
+/// when the new owner is ready. Until then, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and
+/// the old one still serves it from <see cref="Service.FormerRoutes"/>. Pure.
 /// </summary>
 public static class RouteTakeovers
 {
@@ -20,10 +21,7 @@ public static class RouteTakeovers
         return Revisions.Next(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
     }
 
-    /// <summary>
-    /// Keeps each route that a deployment has moved with the service that serves it. The new owner gets it as a pending
-    /// route, and the serving one as a former route, together with its earlier options.
-    /// </summary>
+    /// <summary>Marks each route that a deployment moves: pending for the new owner, former for the old one.</summary>
     /// <param name="before">the view of the stack's namespace</param>
     /// <param name="after">the same with the deployment's changes</param>
     /// <param name="requested">the names of the services that the deployment describes</param>
@@ -33,18 +31,12 @@ public static class RouteTakeovers
         var services = new StackObjects(after, stack).Services.ToList();
         var served = services.Select(service => before.Service(service.Id)).OfType<Service>()
             .ToDictionary(old => old.Id, old => old with { Spec = Served(before, old) });
-        var servers = served.Values.SelectMany(old => NamesOf(old.Spec), (old, name) => (name, old.Id))
+        var servedBy = served.Values.SelectMany(old => NamesOf(old.Spec), (old, name) => (name, old.Id))
             .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
         var newRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
         var pending = services.ToDictionary(service => service.Id, service => GatewayOptions.RoutesOf(service.Spec)
-            .Where(route => IsServedByOther(before, after, servers, route, service.Id)).ToList());
-        // By service: the pending routes whose requests it still receives through a shorter path or a wildcard.
-        var covered = (
-            from route in pending.Values.SelectMany(routes => routes)
-            let wider = Matching(route).FirstOrDefault(servers.Contains)
-            where wider is not null && wider != GatewayOptions.NameOf(route)
-            from server in servers[wider]
-            select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
+            .Where(route => IsServedByOther(before, after, servedBy, route, service.Id)).ToList());
+        var covered = CoveredRoutes(pending.Values.SelectMany(routes => routes), servedBy);
         foreach (var service in services)
         {
             var names = pending[service.Id].Select(GatewayOptions.NameOf).ToImmutableArray();
@@ -53,6 +45,7 @@ public static class RouteTakeovers
                 yield return Change.Update(service with { PendingRoutes = names, FormerRoutes = former });
         }
 
+        // A service keeps serving the routes that move within the stack, or all of them if it is to be pruned.
         FormerRoutes? FormerOf(Service old, Service service)
         {
             var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
@@ -70,7 +63,17 @@ public static class RouteTakeovers
         }
     }
 
+    /// <summary>By service: the pending routes whose requests it gets through a shorter path or a wildcard.</summary>
+    private static ILookup<ServiceId, string> CoveredRoutes(
+        IEnumerable<HttpRoute> pending, ILookup<string, ServiceId> servedBy) => (
+        from route in pending
+        let wider = Matching(route).FirstOrDefault(servedBy.Contains)
+        where wider is not null && wider != GatewayOptions.NameOf(route)
+        from server in servedBy[wider]
+        select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
+
     /// <summary>Whether another service gets the route's requests now, even by a shorter path or a wildcard.</summary>
+    /// <param name="servers">by route name: the stack's services that serve it before the deployment</param>
     private static bool IsServedByOther(
         StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servers, HttpRoute route, ServiceId owner)
     {
@@ -78,6 +81,7 @@ public static class RouteTakeovers
             || RouteIndex.Of(before).OwnerOf(HostOf(other), PathOf(other)) is { PendingRoutes.IsEmpty: true });
         if (name is null || servers[name].Contains(owner))
             return false;
+        // The same route is taken over only within the stack. A wider one counts only if it outlasts the deployment.
         return name == GatewayOptions.NameOf(route)
             ? servers.Contains(name)
             : RouteIndex.Of(after).OwnerOf(HostOf(name), PathOf(name)) is not null;
@@ -95,6 +99,7 @@ public static class RouteTakeovers
             return WithRoutes(spec, routes);
         var labels = spec.Labels.RemoveRange(OptionsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
         var earlier = spec with { Labels = labels };
+        // A service that still has domains uses its new options, but no earlier access rule is lifted yet.
         return GatewayOptions.Domains.IsSet(spec)
             ? AccessRules.KeepRemoved(WithRoutes(spec, [.. routes, .. former]), earlier)
             : WithRoutes(earlier, former);
@@ -154,7 +159,7 @@ public static class RouteTakeovers
     private static bool Listens(ServiceRollout rollout) => rollout.Tasks
         .TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
-    /// <summary>A service without domains of its own also serves its former routes that have no owner.</summary>
+    /// <summary>Those still pending at their new owner and, for a service without domains, the unowned ones.</summary>
     private static IEnumerable<HttpRoute> FormerRoutesOf(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Routes ?? []).Where(route =>
             RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is { } owner
@@ -165,7 +170,8 @@ public static class RouteTakeovers
         (service.FormerRoutes?.Covered ?? []).Any(name =>
             RouteIndex.Of(state).OwnerOf(HostOf(name), PathOf(name))?.PendingRoutes.Contains(name) == true);
 
-    /// <summary>If the new owner was removed before it took over, the service gets its domains back.</summary>
+    /// <summary>Clears the former routes, or restores them if the new owner was removed before it took over.</summary>
+    /// <returns>empty while a takeover is pending</returns>
     private static ImmutableArray<Change> EndOfFormerRoutes(ReconcileContext context, Service service)
     {
         var (state, former) = (context.State, service.FormerRoutes!);

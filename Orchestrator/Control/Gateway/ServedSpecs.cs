@@ -4,10 +4,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>The gateway's options for the tasks that run, which may be older than the spec. Pure.</summary>
+/// <summary>
+/// The spec that the gateway enforces. During a rolling update, tasks of earlier revisions still get requests, so the
+/// paths and access rules that they rely on stay in effect, even if the current spec has dropped them. Pure.
+/// </summary>
 public static class ServedSpecs
 {
-    /// <summary>The service with the routes that it serves now, and the access rules of all its tasks.</summary>
     public static Service Of(StateSnapshot state, Service service)
     {
         var spec = RouteTakeovers.Served(state, service);
@@ -16,6 +18,7 @@ public static class ServedSpecs
             {
                 var earlier = LastOf(state, service.Id, revision);
                 spec = AccessRules.KeepRemoved(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
+                // Until a new task is ready, path prefixes are stripped as before the update.
                 if (revision == service.UpdateStatus?.From && !ServesCurrentVersion(state, service))
                     spec = EarlierPaths.WithPrefixes(spec, earlier);
             }
@@ -23,7 +26,7 @@ public static class ServedSpecs
     }
 
     /// <summary>
-    /// The last spec with the tasks of this revision. A change of options alone applies to running tasks at once.
+    /// The newest spec with this revision's task template: a change of options alone applies to running tasks at once.
     /// A spec without domains is skipped, because its tasks may still serve earlier routes.
     /// </summary>
     public static ServiceSpec LastOf(StateSnapshot state, ServiceId service, ulong revision)
@@ -37,16 +40,17 @@ public static class ServedSpecs
     private static bool ServesCurrentVersion(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
         .Any(task => task.Revision == service.TemplateRevision && task.Status.IsServing);
 
-    /// <summary>Requests that are queued during an unfinished update may still reach the version before it.</summary>
+    /// <summary>The revisions that requests may still reach, newest first.</summary>
     private static IEnumerable<ulong> EarlierRevisions(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values;
         var revisions = tasks.Where(task => task.Status.State.HoldsResources()).Select(task => task.Revision)
             .ToHashSet();
+        // Requests that are queued during an unfinished update may still reach the version before it.
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
             && state.Revision(service.Id, from) is not null && !ServesCurrentVersion(state, service))
             revisions.Add(from);
-        if (service.FormerRoutes is null)
+        if (service.FormerRoutes is null) // otherwise the current tasks also serve routes that the spec has lost
             revisions.Remove(service.TemplateRevision);
         return revisions.OrderDescending();
     }

@@ -12,7 +12,6 @@ public sealed class AddressSpace
     /// <summary>The size of the ring, including excluded addresses.</summary>
     private readonly UInt128 _length;
 
-    /// <summary>Addresses within the ranges that are never assigned.</summary>
     private readonly HashSet<UInt128> _excluded;
 
     /// <param name="range">the assignable part of the subnet, possibly all of it</param>
@@ -63,7 +62,6 @@ public sealed class AddressSpace
 
     public string TextOf(UInt128 address) => _subnet.TextOf(address);
 
-    /// <summary>The first address at or after this one that is not excluded.</summary>
     private UInt128 SkipExcluded(UInt128 address)
     {
         for (var tries = _excluded.Count; tries > 0 && _excluded.Contains(address); tries--)

@@ -11,7 +11,6 @@ public static class Subnets
 
     private const int Ipv6Prefix = 64;
 
-    /// <summary>Ranges reserved by standards or by swarmnet.</summary>
     private static readonly (AddressBlock Block, string Use)[] Reserved =
     [
         (AddressBlock.Parse("0.0.0.0/8"), "unspecified addresses"),
@@ -24,10 +23,7 @@ public static class Subnets
         (AddressBlock.Parse("ff00::/8"), "multicast"),
     ];
 
-    /// <param name="desired">
-    /// the user's settings; the caller must store the network's number in the cluster row in the same transaction
-    /// </param>
-    /// <param name="problem">the user-facing error</param>
+    /// <summary>The caller must store the network's number in the cluster row in the same transaction.</summary>
     public static bool TryAllocate(
         StateSnapshot state, SwarmNetwork desired, [NotNullWhen(true)] out SwarmNetwork? network,
         [NotNullWhen(false)] out string? problem)
@@ -216,9 +212,7 @@ public static class Subnets
             ? new SubnetChoice(subnet, subnet.First + 1)
             : null;
 
-    /// <summary>
-    /// A unique local subnet (RFC 4193). All networks of a cluster share a 40-bit global ID, hashed from its ID.
-    /// </summary>
+    /// <summary>A unique local subnet (RFC 4193), whose 40-bit global ID is hashed from the cluster's ID.</summary>
     private static SubnetChoice? FreeSubnet6(StateSnapshot state, Cluster cluster, int number)
     {
         AddressBlock[] taken =

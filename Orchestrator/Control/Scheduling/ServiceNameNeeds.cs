@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Keeps tasks off nodes that lack support for service names, which are extra DNS names: nodes before version 0.3, or
-/// before 0.4 for the name of a slot. They would resolve the name to a service of that name, or not at all. Pure.
+/// Keeps tasks off nodes that cannot resolve the service names (DNS names like Kubernetes Services) on their networks.
+/// These need version 0.3, or 0.4 to target one replica. Older nodes find a service of that name, or nothing. Pure.
 /// </summary>
 public static class ServiceNameNeeds
 {

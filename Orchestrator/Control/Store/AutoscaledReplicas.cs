@@ -14,12 +14,10 @@ public static class AutoscaledReplicas
     public static AutoscaleRecord? AutoscalerOf(this StateSnapshot state, ServiceId service) =>
         state.All(StoredKinds.Autoscalers).GetValueOrDefault(service.Value);
 
-    /// <summary>The replicas that a replicated service is to have now.</summary>
     public static ulong ReplicasOf(this StateSnapshot state, Service service) => state.PolicyOf(service) is { } policy
         ? policy.Clamp((ulong?)state.AutoscalerOf(service.Id)?.Replicas ?? service.Spec.Mode.Replicas)
         : service.Spec.Mode.Replicas;
 
-    /// <summary>The service's spec with the count in effect.</summary>
     public static ServiceSpec ScaledSpecOf(this StateSnapshot state, Service service) =>
         With(service.Spec, state.ReplicasOf(service));
 

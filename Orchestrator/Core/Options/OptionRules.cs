@@ -24,7 +24,7 @@ public static class OptionRules
         return Active(spec).Select(option => option.Conflict?.Invoke(spec)).FirstOrDefault(error => error is not null);
     }
 
-    /// <summary>The options that are active in the spec. Allocates nothing if there are none.</summary>
+    /// <summary>Allocates nothing if no option is active.</summary>
     public static ImmutableArray<ServiceOption> Active(ServiceSpec spec)
     {
         ImmutableArray<ServiceOption> active = [];
@@ -40,7 +40,6 @@ public static class OptionRules
         return active;
     }
 
-    /// <summary>The abilities that a node needs to run a task.</summary>
     /// <param name="revision">the task's revision, which supplies the options that replace tasks</param>
     /// <param name="current">the service's current spec, which supplies all other options</param>
     public static AgentAbilities RequiredAbilities(ServiceSpec revision, ServiceSpec current)

@@ -35,10 +35,8 @@ public abstract record OptionType(string Name)
     /// <summary>All valid values, if the type is an enumeration.</summary>
     public ImmutableArray<string> Choices { get; init; } = [];
 
-    /// <summary>
-    /// Converts the argument of a flag to a label value, or throws <see cref="FormatException"/>. An empty result
-    /// removes the label.
-    /// </summary>
+    /// <summary>Converts the argument of a flag to a label value. An empty result removes the label.</summary>
+    /// <exception cref="FormatException">the argument is invalid</exception>
     public Func<string, string> Normalize { get; init; } = text => text;
 }
 

@@ -3,9 +3,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Core.Recovery;
 
-/// <summary>
-/// One chunk of a backup: the ciphertext length (u32, highest bit set on the last chunk), then the ciphertext.
-/// </summary>
+/// <summary>A backup chunk: ciphertext length (u32, highest bit set on the last chunk), then ciphertext.</summary>
 /// <remarks>
 /// The file header, the chunk number and the last-chunk flag are associated data. Missing, reordered, duplicated or
 /// foreign chunks therefore fail authentication.

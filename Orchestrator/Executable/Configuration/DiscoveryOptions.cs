@@ -5,7 +5,6 @@ namespace Orchestrator.Executable.Configuration;
 /// <summary>Reads the discovery settings. Errors never quote the values, which may contain credentials.</summary>
 internal static class DiscoveryOptions
 {
-    /// <exception cref="OptionException">a value is invalid</exception>
     public static DiscoverySettings? Read(OptionSources sources)
     {
         var options = sources.Find("discovery-opts") is { Values.IsEmpty: false } given ? given : null;
@@ -16,7 +15,6 @@ internal static class DiscoveryOptions
         return options is null ? settings : Checked("--discovery-opt", () => settings.WithOptions(options.Values));
     }
 
-    /// <exception cref="OptionException">the value is invalid</exception>
     public static string? ReadTokenFile(OptionSources sources)
     {
         if (sources.Find("join-token-file") is not { } setting)

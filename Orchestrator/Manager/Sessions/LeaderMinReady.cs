@@ -5,8 +5,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Enforces the <see cref="Assignment.MinReady"/> period, without traffic, for agents before version 0.4. Their running
-/// task is stored as starting until it listens and stays unchanged that long, so the next leader can continue. Pure.
+/// Enforces <see cref="Assignment.MinReady"/> (Kubernetes' <c>minReadySeconds</c>) for agents before version 0.4, which
+/// ignore it. A task that is reported as running is stored as starting, and so gets no traffic, until it listens and
+/// its stored status has not changed for that period. A new leader can continue from that status. Pure.
 /// </summary>
 internal static class LeaderMinReady
 {
@@ -34,8 +35,8 @@ internal static class LeaderMinReady
         // An agent cannot detect ports without the process id, so such a task is assumed to listen.
         var listens = reported.Detected is { Listening.IsEmpty: false } || reported.Container is not { Pid: > 0 };
         var since = task.Meta.UpdatedAt;
-        var isOver = AwaitsMinReady(task) && (now >= since + period || now < since);
-        var hasPassed = isOver && listens && reported.IsServing && reported.Detected == task.Status.Detected;
+        var hasWaited = AwaitsMinReady(task) && (now >= since + period || now < since); // or the clock was set back
+        var hasPassed = hasWaited && listens && reported.IsServing && reported.Detected == task.Status.Detected;
         return hasPassed
             ? reported
             : reported with

@@ -50,6 +50,7 @@ public static class TaskStepper
             : step;
     }
 
+    /// <summary>Deletion overrides a terminal state, which overrides fencing and the desired state.</summary>
     private static Step Decide(TaskRecord task, InspectResult seen, DateTimeOffset now)
     {
         if (task.Dropped)
@@ -63,7 +64,6 @@ public static class TaskStepper
             : Advance(task, seen, now);
     }
 
-    /// <summary>The task was deleted: stop its container gracefully, then remove it.</summary>
     private static Step CleanUp(TaskRecord task, InspectResult seen) => seen switch
     {
         InspectResult.None => new Step.Forget(),
@@ -192,7 +192,7 @@ public static class TaskStepper
         if (running is { Pid: 0, StartedAt: null } && NeedsDetails(task))
             return Inspect(task);
         var portProbe = PortProbe(task, seen, now);
-        if (portProbe is not null && seen.ProbedAt is null)
+        if (portProbe is not null && seen.ProbedAt is null) // check once before reporting that the task waits
             return portProbe;
         var awaitsReadiness = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
         var state = running.Health == ContainerHealth.Starting || portProbe is not null || awaitsReadiness
@@ -285,11 +285,7 @@ public static class TaskStepper
         return now >= current.Timestamp && now < end ? new Step.Wait(end) : null;
     }
 
-    /// <summary>
-    /// A running task receives connections, so it should listen first. The wait is limited, and a health check or
-    /// readiness probe replaces it, except with a min-ready period or <see cref="Assignment.MustListen"/>.
-    /// </summary>
-    /// <returns>null when there is nothing to wait for</returns>
+    /// <summary>A running task gets connections, so it should listen first. Null if no port is awaited.</summary>
     private static Step.Probe? PortProbe(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
@@ -299,16 +295,19 @@ public static class TaskStepper
             return null;
         if (!task.IsStarting || age < TimeSpan.Zero || (HasReadyProbe(task) && !task.IsReady))
             return null;
+        // Before a dump is loaded, a passed health check is not enough, and the wait has no limit.
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return new Step.Probe(running, running.Exposed, now) { OneIsEnough = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
+        // A health check, a readiness probe or the timeout ends the wait, except with a min-ready period.
         if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenTimeout)
         {
             ImmutableArray<uint> required =
                 task.Assignment.MinReady is null ? [] : [.. PortDetector.ExpectedPorts(task, running).Distinct()];
             return required.IsEmpty ? null : new Step.Probe(running, required, now);
         }
+        // Otherwise wait for all published ports or, without any, for one that the image exposes.
         var published = PublishedPorts(task, running);
         var ports = published.IsEmpty ? running.Exposed : published;
         var isServer = !published.IsEmpty || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
@@ -356,7 +355,6 @@ public static class TaskStepper
         });
 }
 
-/// <summary>The next thing to do for a task.</summary>
 public abstract record Step
 {
     private Step()
@@ -384,7 +382,7 @@ public abstract record Step
 
     public sealed record Inspect(string ContainerId) : Call;
 
-    /// <summary>A cheap check whether a running container is listening.</summary>
+    /// <summary>A cheap check whether a running container is listening; not a readiness or liveness probe.</summary>
     /// <param name="Ports">TCP ports in its own network</param>
     public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
     {
@@ -434,7 +432,6 @@ public abstract record Step
         public bool IsWatching { get; init; }
     }
 
-    /// <summary>The task is completely removed.</summary>
     public sealed record Forget : Step;
 }
 

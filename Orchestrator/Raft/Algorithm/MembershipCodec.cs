@@ -100,7 +100,6 @@ internal static class MembershipCodec
             return ids.ToImmutable();
         }
 
-        /// <param name="minItemBytes">the minimum item size in bytes, used to reject impossible counts</param>
         private int Count(int minItemBytes)
         {
             var count = Take(4) is { Length: 4 } taken ? BinaryPrimitives.ReadInt32LittleEndian(taken) : 0;

@@ -8,11 +8,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.CommandLine.Completion;
 
 /// <summary>Computes shell completion candidates.</summary>
-/// <param name="root">all commands</param>
 /// <param name="names">lists the existing objects of a kind; empty if the daemon cannot be queried</param>
 internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IReadOnlyList<string>>> names)
 {
-    /// <summary>Top-level commands that are not in the catalog, such as <c>daemon</c>.</summary>
+    /// <summary>Commands such as <c>daemon</c>, which the executable adds to those of the CLI client.</summary>
     public IEnumerable<Command> HostCommands { get; init; } = [];
 
     /// <param name="words">the words after the program's name; the last one is incomplete and may be empty</param>

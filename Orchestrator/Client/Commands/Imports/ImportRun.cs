@@ -7,7 +7,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>One import command with its connections to both clusters.</summary>
+/// <summary>One import command, connected to swarmnet and to the Docker Swarm ("old") that it migrates from.</summary>
 internal sealed class ImportRun : IDisposable
 {
     public const string AcceptFlag = "--accept";
@@ -114,6 +114,7 @@ internal sealed class ImportRun : IDisposable
     }
 
     /// <summary>Runs steps that leave stacks stopped on failure, and adds recovery commands to the error.</summary>
+    /// <param name="units">the names of stacks, and of services outside a stack</param>
     public async Task GuardAsync(IEnumerable<string> units, Func<Task> steps)
     {
         var arguments = $"{Source} {string.Join(' ', units)}";

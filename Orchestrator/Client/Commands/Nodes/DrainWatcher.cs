@@ -74,7 +74,6 @@ internal static class DrainWatcher
         !TerminalStates.Contains(task.Status.State)
         && !(node.Status.State == "down" && TerminalStates.Contains(task.DesiredState ?? ""));
 
-    /// <summary>Lists the number of remaining tasks and, per service, why one of them still runs.</summary>
     private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> tasks, CancellationToken ct)
     {
         var lines = new List<string> { $"{DecisionText.Count(tasks.Count, "task")} remaining on the node" };

@@ -38,7 +38,7 @@ internal static class ImagePinning
             _ => false,
         };
 
-    /// <summary>A pull policy that avoids registries leaves a tag unresolved, unless the tag was pushed.</summary>
+    /// <summary>If the pull policy avoids registries, only a tag from <c>image push</c> is resolved.</summary>
     internal static async Task<bool> CanResolveAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         if (!ImageFlags.MayBePreloaded(spec))

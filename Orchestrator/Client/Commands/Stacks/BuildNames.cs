@@ -8,8 +8,8 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Decides which images of a Compose file get a private name, which other namespaces can neither run nor replace: those
-/// that the caller builds privately, and those of which a private build already exists.
+/// Decides which images of a Compose file get a private name, which other namespaces can neither run nor replace. In
+/// the namespace <c>blue</c>, <c>shop/web:2</c> becomes <c>swarmnet-ns_blue_shop__web:2</c>.
 /// </summary>
 internal static class BuildNames
 {
@@ -23,29 +23,31 @@ internal static class BuildNames
         if ((builtNow.Count == 0 && pushed.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
             return names;
         var stored = await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
-        var running = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
+        var deployed = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
             .ToHashSet();
-        var generated = plan.Services.Select(service => $"{service.Spec.Name}:latest")
+        var defaultNames = plan.Services.Select(service => $"{service.Spec.Name}:latest")
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
-            var buildsPrivately = BuildsPrivately(caller, generated.Contains(ImageName.NamesOf(image)[^1]));
+            var buildsPrivately = BuildsPrivately(caller, defaultNames.Contains(ImageName.NamesOf(image)[^1]));
             var privateName = PrivateImages.NameOf(caller.Namespace, image);
-            var runsPrivate = running.Contains(PrivateImages.RepositoryOf(privateName));
+            var isDeployedPrivately = deployed.Contains(PrivateImages.RepositoryOf(privateName));
             // Another stack's build must never replace an image that this stack pulls from a registry.
-            var expectsBuild = (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
-                && plan.BuildableImages.Contains(image)
-                && !running.Contains(PrivateImages.RepositoryOf(image));
+            var mayUseEarlierBuild = (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
+                && plan.BuildableImages.Contains(image) && !deployed.Contains(PrivateImages.RepositoryOf(image));
+            // A stack keeps using a private name. An image that is not built now needs an existing private build.
             var isPrivate = builtNow.Contains(image)
-                ? buildsPrivately || runsPrivate
-                : pushed.Contains(privateName) && (runsPrivate || expectsBuild);
-            if (isPrivate)
+                ? isDeployedPrivately || buildsPrivately
+                : pushed.Contains(privateName) && (isDeployedPrivately || mayUseEarlierBuild);
                 names[image] = privateName;
         }
         return names;
     }
 
-    /// <summary>Scripts and other stacks refer to an administrator's builds by the names in the file.</summary>
+    /// <summary>
+    /// A deployer always builds privately. An administrator ("create image") does so only for a default name outside
+    /// the default namespace, because scripts and other stacks refer to those builds by the names in the file.
+    /// </summary>
     /// <param name="isGenerated">the image has the default name, <c>STACK_SERVICE:latest</c></param>
     private static bool BuildsPrivately(IdentityDto caller, bool isGenerated)
     {

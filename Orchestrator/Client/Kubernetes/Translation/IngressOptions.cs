@@ -3,14 +3,15 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Kubernetes.Translation;
 
 /// <summary>
-/// Combines the options of the routes to one workload. An option that all routes share becomes a label of the
-/// service. One that differs becomes a scoped (per-route) option where the gateway supports that.
+/// Translates the annotations of the Ingress routes to one workload. A value that all routes share becomes a label of
+/// the service. One that differs becomes a scoped option (for one host and path), or is reported if it cannot be.
 /// </summary>
 /// <param name="byHost">all routes of the namespace</param>
 internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> byHost)
 {
     public void Apply(Workload workload, IngressRoute[] routes)
     {
+        // A route without a path has no prefix to strip, so it can share the other routes' setting.
         var stripsAll = routes.All(route => route.StripsPrefix || route.Path.Length == 0)
             && routes.Any(route => route.Path.Length > 0);
         var labels = routes.ToDictionary(route => route.Name, route => LabelsOf(route, stripsAll));
@@ -56,6 +57,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             if (restrictsAccess && inherited is not null && route.Field["pathType"].Text == "Exact")
                 route.Field.Error($"the paths below this one would lose the restriction of {parent!.Name}, because "
                     + "Exact is served as a prefix: use the type Prefix if that is intended");
+            // Null resets the option. A list of lines needs that too, because its items add to the inherited ones.
             if (inherited is not null && (value is null || option.Type.AllowsCommas))
                 yield return new ScopedOption(route.Host, route.Path, option, null);
             var texts = OptionTypes.SplitItems(value ?? "", allowsCommas: true);
@@ -83,7 +85,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
         return labels;
     }
 
-    /// <summary>A public URL, such as <c>https://$host/oauth2/auth</c>, becomes the address of its backend.</summary>
+    /// <summary>Resolves an auth URL, such as <c>https://$host/oauth2/auth</c>, to its backend's address.</summary>
     private string? AddressOf(string url, IngressRoute route)
     {
         if (url.Split('/', 4) is not [var scheme, "", var authority, .. var rest])

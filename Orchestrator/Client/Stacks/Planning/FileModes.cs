@@ -22,7 +22,6 @@ internal static class FileModes
         return bits;
     }
 
-    /// <exception cref="FormatException">the text is not an octal mode</exception>
     public static uint Parse(string text)
     {
         var digits = text.StartsWith(Octal, StringComparison.Ordinal) ? text[Octal.Length..] : text;

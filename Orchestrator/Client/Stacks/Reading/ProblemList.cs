@@ -17,7 +17,6 @@ internal sealed class ProblemList
 
     public bool HasErrors => _errors > 0;
 
-    /// <summary>Errors first, then sorted by file and line.</summary>
     public ImmutableArray<ComposeProblem> All =>
     [
         .. _all.OrderByDescending(problem => problem.IsError)

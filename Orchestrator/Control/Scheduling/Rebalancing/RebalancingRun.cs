@@ -7,8 +7,9 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
-/// Finds moves one at a time, each in the simulated state that results from the earlier ones. A task moves together
-/// with its sharers: the tasks that use its network or volumes.
+/// Finds tasks to move to better nodes, like Kubernetes' descheduler: one at a time, each in the simulated state that
+/// results from the earlier moves. A task moves with its sharers: the tasks that use its network or volumes.
+/// A candidate is a node. Its <c>Usage</c> counts reservations, and its <c>Load</c> is the measured resource use.
 /// </summary>
 internal sealed class RebalancingRun
 {
@@ -39,7 +40,7 @@ internal sealed class RebalancingRun
 
     public CandidateTable Nodes => _table;
 
-    /// <summary>Computes the loads as they will be when the moves under way are done. Call it first.</summary>
+    /// <summary>Shifts the load of stopping and moving tasks as if they had already left. Call it first.</summary>
     public void PredictLoads()
     {
         _table.Loads.Activate(_colocation.Placed);
@@ -120,6 +121,7 @@ internal sealed class RebalancingRun
         return new(freed, added);
     }
 
+    /// <summary>By the service's tasks in each spread preference's group, then on the node, then by rank.</summary>
     private Candidate[] FullestFirst(IEnumerable<string> nodes, GroupNodes group)
     {
         var branches = new BranchCounts(group, _pools.For(group));
@@ -152,7 +154,7 @@ internal sealed class RebalancingRun
                 byLoad: request.Demand is null ? null : ByLoad);
         }
         Refresh(source);
-        // A nominated node's free capacity is kept for a pending task, so the replacement might return to its source.
+        // A nominated node is reserved for a pending task, so the replacement might return to its source.
         return reason is null || _nominated.Contains(target!.Node.Id)
             ? null
             : new FoundMove(target, grant, reason, load, dependsOnLoad);
@@ -180,8 +182,7 @@ internal sealed class RebalancingRun
         return load;
     }
 
-    /// <summary>The state after the task and its sharers have moved.</summary>
-    /// <returns>null if a sharer cannot be placed</returns>
+    /// <summary>The state after the task and its sharers have moved; null if a sharer cannot be placed.</summary>
     private StateSnapshot? StateAfter(ServiceTask task, FoundMove found)
     {
         var sharers = SharedTasks.AllSharersOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
@@ -239,6 +240,7 @@ internal sealed class RebalancingRun
         };
     }
 
+    /// <summary>The scheduler's view of all nodes for this service, in the simulated state.</summary>
     private GroupNodes ReadGroup(SchedulingRequest request, Candidate? leaving = null)
     {
         var group = new GroupNodes(request, _table, _colocation, _networks).Read(_state, _now);
@@ -247,7 +249,7 @@ internal sealed class RebalancingRun
         return group;
     }
 
-    /// <summary>Resets the candidate's usage to that of the state.</summary>
+    /// <summary>Undoes tentative changes to the node's usage and load.</summary>
     private void Refresh(Candidate candidate)
     {
         candidate.Usage = _state.UsageOf(candidate.Node.Id);
@@ -256,6 +258,5 @@ internal sealed class RebalancingRun
         _table.Journal.Add(candidate.Index);
     }
 
-    /// <param name="Grant">the task's grant on the target node</param>
     private sealed record FoundMove(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load, bool DependsOnLoad);
 }

@@ -3,19 +3,19 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// The database replica in which a dump command runs, if each replica has its own volume of the same data. A lineage is
-/// an ID for a volume's data that survives moves and restores.
+/// For a replicated database with one volume per replica: the replica in which a backup's dump or restore command runs.
+/// A lineage is an ID of data, which survives moves and restores but changes when the data starts over.
 /// </summary>
 [MessagePackObject]
 public sealed record BackupReplica
 {
-    /// <summary>The replica's, without the namespace. Until a restore starts: a user's choice, or empty.</summary>
+    /// <summary>Its volume, without the namespace. Until a restore starts: the user's choice, or empty.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
-    /// <summary>For a backup, the lineage of the data that the replicas share.</summary>
+    /// <summary>For a backup: the database's lineage, which is the same whichever replica is dumped.</summary>
     [Key(1)] public string Lineage { get; init; } = "";
 
-    /// <summary>The lineages of the replicas' own volumes. The shared lineage lasts while one of them does.</summary>
+    /// <summary>The lineages of all replicas' volumes. Once none is left, the database gets a new lineage.</summary>
     [Key(2)] public ImmutableArray<string> Copies { get; init; } = [];
 
     /// <summary>The volume names of the replicas in which this backup has failed.</summary>

@@ -8,22 +8,25 @@ using Orchestrator.Manager.Api.TaskAccess;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Authorizes the caller to run a dump or restore command in the tasks of matching volumes.</summary>
+/// <summary>
+/// Authorizes a backup's dump or restore command like an exec in the tasks that mount the matching volumes. It runs
+/// later, so the privileges allowed now are stored with it, and a task that has gained more is rejected then.
+/// </summary>
 internal static class CommandAuthorization
 {
     /// <returns>the host permissions and service accounts that a task may have for the command to run in it</returns>
     public static ImmutableArray<string> Authorize(ManagerContext manager, StateSnapshot state, string pattern)
     {
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
-        if (manager.Caller.Has(new(Verb.Update, "service-image")))
+        if (manager.Caller.Has(new(Verb.Update, "service-image"))) // this permission skips all checks of privileges
             return [BackupSettings.AnyAccess];
         var tasks = state.Volumes.Values.Where(copy => SlotTemplates.Matches(pattern, copy.DisplayName))
             .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).ToArray();
         foreach (var task in tasks)
             ServicePrivileges.RequireTaskAccess(manager, state, task);
-        // A deployment sets the policy before its services have tasks.
-        var first = pattern.Replace(BackupPolicy.SlotTemplate, "1", StringComparison.Ordinal);
-        var services = new VolumeSiblings(state, manager.Namespace).ServicesOf(first).ToArray();
+        // A deployment sets the backup policy before there are tasks, so the services are checked too.
+        var firstVolume = pattern.Replace(BackupPolicy.SlotTemplate, "1", StringComparison.Ordinal);
+        var services = new VolumeSiblings(state, manager.Namespace).ServicesOf(firstVolume).ToArray();
         foreach (var service in services)
             ServicePrivileges.RequireControl(manager, state, service);
         return

@@ -11,7 +11,6 @@ namespace Orchestrator.Manager.Api.Logs;
 /// <param name="Details">puts node, service and task ids before the text, for the CLI's line prefix</param>
 internal readonly record struct LogFrameFormat(bool Framed, bool Timestamps, bool Details)
 {
-    /// <summary>The details include the container name.</summary>
     public bool NamesContainers { get; init; }
 }
 

@@ -1,6 +1,7 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Builds a node's DNS table: each network's names, and each client's networks and settings. Pure.</summary>
+/// <remarks>A client is a local task or standalone container. A task "serves" while it is ready for traffic.</remarks>
 internal static class DnsTables
 {
     /// <param name="networks">the networks of this node's tasks</param>
@@ -23,42 +24,47 @@ internal static class DnsTables
                 Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
                 ServiceNames = backends is null ? null : ServiceNameRecords.On(network, view, backends),
             };
+        AddClients(table, view, local, shared, joining);
+        return table;
+    }
 
-        // Version 0.2 managers do not send these settings.
-        var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
+    private static void AddClients(
+        DnsTable table, NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, SharedNetworkNames shared,
+        IEnumerable<TaskNetworks> joining)
+    {
+        // Preferred to the managers' copy of the upstream settings, which version 0.2 does not send.
+        var upstreams = joining.ToDictionary(task => task.Task, task => UpstreamsOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
             task.IsStandalone));
         var ownServices = new OwnServices(view, local);
         foreach (var task in joining)
         {
             var addresses = task.Addresses.ToArray();
-            AddClient(addresses, stack: "", ns: null, task.IsStandalone, prepared[task.Task]);
-            SetCaller(table, addresses, new("", null, ownServices.Of(task.Service, addresses)));
+            AddClient(addresses, stack: "", ns: null, task.IsStandalone, upstreams[task.Task]);
+            SetOverrides(table, addresses, new(Stack: "", Self: null, ownServices.Of(task.Service, addresses)));
         }
-
         // The managers' tasks come last and win: an ended task may still be listed as joining, with a reused address.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
         {
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
             AddClient(
                 task.Addresses, stack, task.Namespace, task.IsStandalone,
-                prepared.GetValueOrDefault(task.Id)
-                    ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
+                upstreams.GetValueOrDefault(task.Id)
+                    ?? UpstreamsOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
-            SetCaller(table, task.Addresses, new(backends is null ? "" : stack, SelfOf(task, local), own));
+            SetOverrides(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, SelfOf(task, local), own));
         }
-        return table;
 
         void AddClient(
             IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isStandalone, DnsClient? client)
         {
             var on = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
-            var numbers = on.Select(address => local[address.Network])
+            var searchOrder = on.Select(address => local[address.Network])
                 .OrderByDescending(network => stack.Length > 0 && network.Stack == stack)
                 .Select(network => shared.NumberOf(network, isStandalone ? network.Namespace : ns)).ToArray();
             foreach (var text in on.SelectMany(at => new[] { at.Address, at.Address6 }).Where(text => text.Length > 0))
             {
-                table.Askers[text] = numbers;
+                table.Askers[text] = searchOrder;
                 if (client is null)
                     table.Clients.Remove(text);
                 else
@@ -67,7 +73,8 @@ internal static class DnsTables
         }
     }
 
-    private static void SetCaller(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
+    /// <summary>Records what makes names resolve differently for this task than for other clients.</summary>
+    private static void SetOverrides(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
     {
         foreach (var text in addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
             if (caller is { Stack: "", Self: null, Service: null })
@@ -87,7 +94,7 @@ internal static class DnsTables
             : null;
 
     /// <summary>Compose files often list 127.0.0.11 among their servers, which is this server itself.</summary>
-    private static DnsClient? ClientOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isStandalone) =>
+    private static DnsClient? UpstreamsOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isStandalone) =>
         servers.IsEmpty && !hasEngineNetwork && !isStandalone
             ? null
             : new([.. servers.Except([$"{ResolverRedirect.Address}"])], hasEngineNetwork || isStandalone, isStandalone);
@@ -106,16 +113,15 @@ internal static class DnsTables
             .Select(pair => new TaskOnNetwork(pair.Task, pair.Address!))
             .ToArray();
         AddTaskNames(names, network, tasks);
-        var idle = AddServiceNames(names, network, services, tasks);
+        var unreadyIps = AddServiceNames(names, network, services, tasks);
         // After the services: a host name must not hide a service's name, which would bypass its load balancer.
         AddHostNames(names, network, tasks);
         AddStandaloneNames(names, network, tasks);
 
         // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
-        foreach (var unserved in idle)
-            if (names[unserved.Key] is { V4: [], V6: [] } empty)
-                names[unserved.Key] =
-                    Named(unserved, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
+        foreach (var ips in unreadyIps)
+            if (names[ips.Key] is { V4: [], V6: [] } empty)
+                names[ips.Key] = Named(ips, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
         return names;
     }
 
@@ -136,38 +142,37 @@ internal static class DnsTables
         Dictionary<string, NamedAddresses> names, RoutedNetwork network, IEnumerable<RoutedService> services,
         TaskOnNetwork[] tasks)
     {
-        var idle = new List<(string Name, NetworkAddress Address)>();
+        var unreadyIps = new List<(string Name, NetworkAddress Address)>();
         var byService = tasks.ToLookup(pair => pair.Task.Service);
         foreach (var service in services)
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
             {
-                var own = byService[service.Id]
+                var taskIps = byService[service.Id]
                     .Where(pair => pair.Task.Serves || pair.Task.Id == service.Starting
                         || (service.PublishesNotReady && pair.Task.IsDesired))
                     .Select(pair => pair.Address).ToArray();
                 var isVirtual = endpoint.Address.Length > 0;
-                var isIdle = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
+                var isUnready = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
                 var virtualIp = new NetworkAddress
                 {
                     Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6,
                 };
-                var addresses = isVirtual
-                    ? Named(isIdle ? [] : [virtualIp], network, isVirtual: true)
-                    : Named(own, network);
+                var addresses =
+                    isVirtual ? Named(isUnready ? [] : [virtualIp], network, isVirtual: true) : Named(taskIps, network);
                 foreach (var name in endpoint.Aliases.Prepend(service.Name)
                     .Select(name => name.ToLowerInvariant()).Distinct())
                 {
                     Merge(names, name, addresses with { IsService = true, Owner = service.Id.Value });
-                    if (isIdle)
-                        idle.Add((name, virtualIp));
-                    Merge(names, $"tasks.{name}", Named(own, network));
+                    if (isUnready)
+                        unreadyIps.Add((name, virtualIp));
+                    Merge(names, $"tasks.{name}", Named(taskIps, network));
                     if (endpoint.PrimaryAddress is { } primary)
                         Merge(
                             names, $"primary.{name}",
                             Named([primary], network, isVirtual: true) with { IsService = true });
                 }
             }
-        return idle.ToLookup(entry => entry.Name, entry => entry.Address);
+        return unreadyIps.ToLookup(entry => entry.Name, entry => entry.Address);
     }
 
     private static void AddHostNames(

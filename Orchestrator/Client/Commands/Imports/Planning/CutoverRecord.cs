@@ -131,7 +131,6 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
         return changed;
     }
 
-    /// <summary>The spec with this record and no other change.</summary>
     public JsonObject Store(JsonObject spec)
     {
         var changed = spec.DeepClone().AsObject();

@@ -4,11 +4,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// Replaces bind mounts of project paths (relative to the Compose file, such as <c>./data</c>). A path that tasks write
-/// to becomes a volume, populated with the local files. Other paths become uploads: secrets that contain
-/// the local files. A root is one such volume or upload, and a name is the relative form of a path.
+/// Replaces bind mounts of paths relative to the Compose file, such as <c>./data</c> (the path's "name"), which the
+/// nodes do not have. A path that tasks write to becomes a volume, populated with the local files. Any other becomes an
+/// upload: a secret with the local files, mounted read-only. A root is one such volume or upload.
 /// </summary>
-/// <param name="uses">the result of <see cref="PathSelection"/></param>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
     /// <summary>The advice for a volume that cannot be filled with the local files.</summary>
@@ -51,7 +50,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <summary>Reads the local files. Changes and prints nothing.</summary>
     public PathUploads Prepare()
     {
-        FindVolumes();
+        KeepExistingVolumes();
+        AddVolumesForWriters();
         foreach (var name in uses.Select(use => use.Name).Distinct().Where(name => EnclosingVolume(name) is null))
             _roots.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
         _mounts.AddRange(uses.SelectMany(MountsFor));
@@ -89,8 +89,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         ConfigurationTargets.Any(start => target.StartsWith(start, StringComparison.Ordinal))
         && tree.Templates.All(name => Path.Join(target, name).Contains("/templates/", StringComparison.Ordinal));
 
-    /// <summary>Existing volumes, and a new one for each outermost path to which a task may write.</summary>
-    private void FindVolumes()
+    /// <summary>Innermost first, because a folder is read without the volumes inside it.</summary>
+    private void KeepExistingVolumes()
     {
         foreach (var name in deployed.VolumePaths([.. uses.Select(use => use.Name)])
             .OrderByDescending(PathNames.DepthOf))
@@ -103,6 +103,11 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             else if (!tree.IsFile) // a file that was missing at first was taken for a folder
                 AddVolume(name, tree, isFile: false);
         }
+    }
+
+    /// <summary>Outermost first, because a nested path shares the volume that encloses it.</summary>
+    private void AddVolumesForWriters()
+    {
         foreach (var writers in uses.Where(use => !use.Mount.ReadOnly).GroupBy(use => use.Name)
             .OrderBy(group => PathNames.DepthOf(group.Key)))
         {
@@ -121,10 +126,11 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var isWritten = uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(use.Name, name) is not null);
         if (mounts.Count == 0 || isWritten)
             return false;
-        if (!deployed.IsMounted(volume))
+        if (!deployed.IsMounted(volume)) // an earlier deployment may have made the switch
             return deployed.UploadsOf(name).Any();
         var writers = deployed.WritersOf(volume).ToList();
-        if (!tree.HasFiles || writers.Count == 0 || writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any())
+        var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any();
+        if (!tree.HasFiles || !allWritersAddedRo)
             return false;
         // A writer of a nested path needs the data in this volume.
         if (uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(name, use.Name) is { Length: > 0 }
@@ -135,6 +141,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return true;
     }
 
+    /// <summary>A file or empty path that is already uploaded to this target needs <c>rw</c> for a volume.</summary>
     private bool StaysReadOnly(PathUse use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
         && (!tree.HasFiles || tree.IsFile)
         && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
@@ -179,11 +186,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         }
     }
 
-    /// <summary>
-    /// Plans the upload of a path. An earlier upload stays if there are no local files. A volume that started without
-    /// an upload never gets one. Otherwise the local files are packed into a new secret.
-    /// </summary>
-    /// <returns>null if the path has no upload</returns>
+    /// <summary>Keeps the path's earlier upload, or packs the local files into a new secret. Null for none.</summary>
     private PlannedFile? SecretFor(PathRoot root, List<PathMount> mounts)
     {
         var (name, tree, location) = (root.Name, root.Tree, mounts[0].Use.Service.Location);
@@ -195,6 +198,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var keepsUpload = root.Volume is null ? tree is { Root: null, Problem: null } : !tree.HasFiles;
         if ((earlier is not null && keepsUpload) || (root.Volume is not null && tree.IsEmpty))
             return earlier;
+        // A volume that started without an upload never gets one.
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
         {
             ReportUnpopulatedVolume(root, location);

@@ -9,13 +9,12 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// </summary>
 internal static class SyncedPaths
 {
-    /// <param name="uses">the result of <see cref="PathSelection"/></param>
-    /// <param name="rejected">see <see cref="PathUploads.Rejected"/></param>
-    /// <returns>the mounts that stay; none unless that resolves every refusal</returns>
+    /// <param name="rejected">the paths that are too large or unreadable</param>
+    /// <returns>the mounts that stay bind mounts; empty unless that avoids every rejection</returns>
     public static async Task<List<PathUse>> FindAsync(
         Invocation run, DeployedPaths deployed, List<PathUse> uses, List<PathRoot> rejected, CancellationToken ct)
     {
-        // A parent of a refused path stays a bind mount too, and so does everything in that parent.
+        // A parent of a rejected path stays a bind mount too, and so does everything in that parent.
         var nested = uses.FindAll(use => rejected.Exists(root => PathNames.Overlap(root.Name, use.Name)));
         var staying = uses.FindAll(use => nested.Exists(other => PathNames.Overlap(other.Name, use.Name)));
         // A bind mount would hide the data in an existing volume.

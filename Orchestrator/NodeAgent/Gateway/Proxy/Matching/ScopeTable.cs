@@ -18,14 +18,14 @@ internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> sc
     /// <returns>null if the path has a dot segment, or if no single scope performs all the necessary checks</returns>
     public RouteRules? Find(string target)
     {
-        // An authentication service may have rules for paths too.
+        // With one scope the path does not matter, unless a forward-auth server applies path rules of its own.
         if (_longestFirst is [{ Rules: { ForwardAuth: null } only }])
             return only;
         var path = RequestPath.PathOf(target);
         if (PathVariants.Of(path) is not { } variants)
             return null;
 
-        // The first one is preferred, because the route was matched in the same way.
+        // The scopes that the path may be in. The first is preferred: the route was matched by the normalized path too.
         List<RouteRules> possible = [Longest(RequestPath.Normalize(target)), Longest(path)];
         foreach (var scope in _longestFirst)
             if (!ScopedOptions.IsUnder(path, scope.Path) && variants.MayStartWith(scope.Segments))

@@ -1,8 +1,6 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>
-/// Limits held requests (those that wait for a ready task), and collects the demand: the services that need a task.
-/// </summary>
+/// <summary>Limits held requests, which wait for a ready task, and reports which services need one (demand).</summary>
 internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
 {
     /// <summary>Demand is repeated, because a report is not acknowledged and may be lost in a failover.</summary>
