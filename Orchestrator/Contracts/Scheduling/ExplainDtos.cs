@@ -24,7 +24,6 @@ public sealed record ServiceExplanationDto
     /// <summary>The tasks with the most failures that have not recovered yet; null if there are none.</summary>
     public IReadOnlyList<FailingTaskDto>? Failing { get; set; }
 
-    /// <summary>The total number of failing tasks.</summary>
     public int FailingTasks { get; set; }
 
     /// <summary>The first tasks that get no connections because of an error; null when there is none.</summary>
@@ -146,7 +145,6 @@ public sealed record NodeExplanationDto
     public int LeftOut { get; set; }
 }
 
-/// <summary>A node's support for cluster networks.</summary>
 public sealed record NodeNetworksDto
 {
     /// <summary>Why the node does not support cluster networks; null if it does.</summary>
@@ -193,6 +191,7 @@ public sealed record PlacementPlanDto
     public IReadOnlyList<string>? Warnings { get; set; }
 }
 
+/// <summary>The tasks that would be preempted on one node.</summary>
 public sealed record PushedOutDto
 {
     [JsonPropertyName("NodeID")]
@@ -290,6 +289,7 @@ public sealed record NodeScoreDto
     /// <summary>The service's recent failures on the node, once there are enough to affect the ranking.</summary>
     public int Failures { get; set; }
 
+    /// <summary>The number of violated soft constraints and soft affinities.</summary>
     public int UnmetWishes { get; set; }
 
     /// <summary>For each spread preference, the number of the service's tasks in the node's group.</summary>

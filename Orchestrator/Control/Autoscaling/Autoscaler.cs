@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Autoscaling;
 /// <param name="Readings">one for each target of the policy</param>
 public sealed record ScalingInput(DateTimeOffset Now, int Current, ImmutableArray<MetricReading> Readings)
 {
-    /// <summary>The replicas that a forecast requires now; 0 without one.</summary>
+    /// <summary>The minimum replicas that a load forecast (predictive scaling) requires now; 0 without one.</summary>
     public int Floor { get; init; }
 
     /// <summary>Tasks are being replaced, which holds back scaling down.</summary>
@@ -45,14 +45,14 @@ public sealed class Autoscaler(AutoscalePolicy policy)
 
     private readonly ScalingRates _rates = new(policy);
     private ScalingInput? _last;
+
+    /// <summary>Null while there is data. MinValue counts as a <see cref="LongGap"/>.</summary>
     private DateTimeOffset? _missingSince = DateTimeOffset.MinValue;
 
     /// <summary>Counts a change from before this instance existed against the rates. Call it oldest first.</summary>
     public void Replay(ScalingDecision decision) => _rates.Add(decision.At, decision.To - decision.From);
 
-    /// <summary>
-    /// Time must not run backwards. The result need not be applied: a change counts once the next input shows it.
-    /// </summary>
+    /// <summary>Time must not go back. The caller may ignore the result: only changes in the input count.</summary>
     public ScalingDecision Decide(ScalingInput input)
     {
         if (_last is not null)
@@ -103,9 +103,13 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         var isIdle = input is { Zero: ZeroDemand.Idle, Floor: 0, IsUpdating: false } && measured <= 1;
         if (mayScaleToZero && isIdle && !lacksData)
             return decision with { To = 0, Desired = 0, Cause = ScalingCause.Idle };
+        return ApplyLimits(decision with { To = decision.Desired }, input, stable, lacksData);
+    }
 
-        // Each step may move the count toward the current one; the last step that did is the limit.
-        decision = decision with { To = decision.Desired };
+    /// <summary>Each limit may adjust the count. The decision reports the last one that did.</summary>
+    private ScalingDecision ApplyLimits(ScalingDecision decision, ScalingInput input, int stable, bool lacksData)
+    {
+        var (now, current) = (input.Now, input.Current);
         Limit(Math.Max(decision.To, Math.Max(policy.Min, 1)), ScalingLimit.Minimum);
         Limit(Math.Min(decision.To, policy.Max), ScalingLimit.Maximum);
         if (lacksData && decision.Desired <= current)
@@ -131,7 +135,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         if (now - _missingSince >= LongGap)
             _highest.Add(now, current);
         _missingSince = lacksData ? _missingSince ?? now : null;
-        // Without data the current count replaces a metric, which is no evidence that it is needed.
+        // A metric without data recommends the current count, which is no evidence that so many tasks are needed.
         if (!lacksData || measured > current)
             _highest.Add(now, measured);
         // Tasks that a forecast starts stay for a window. A forecast that only keeps tasks ends with the load.

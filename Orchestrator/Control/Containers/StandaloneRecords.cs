@@ -2,12 +2,14 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Containers;
 
-/// <summary>A container as its engine lists it.</summary>
 /// <param name="RecordId">the <see cref="StandaloneContainer.Id"/> in its label; empty without one</param>
 public sealed record ObservedContainer(
     string Id, string RecordId, string Name, bool IsActive, ImmutableArray<PortConfig> BoundPorts);
 
-/// <summary>Corrects the records of standalone containers from what their engine reports. Pure.</summary>
+/// <summary>
+/// Syncs the stored records of standalone (<c>docker run</c>) containers with their engine's listing. A record without
+/// a container ID is a reservation: it holds the name and resources while the container is being created. Pure.
+/// </summary>
 public static class StandaloneRecords
 {
     /// <summary>After this time, a reservation without a container was abandoned by its manager.</summary>

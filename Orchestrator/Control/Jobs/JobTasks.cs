@@ -3,7 +3,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>Reconciles the tasks of a job's runs, up to the concurrency limit, until all have finished.</summary>
+/// <summary>
+/// Reconciles a job's tasks, up to its concurrency limit. A run is one execution, like a Kubernetes Job, and each of
+/// its slots must complete once. <see cref="JobRun.Template"/> is the number of the revision that its tasks use.
+/// </summary>
 internal static class JobTasks
 {
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
@@ -31,7 +34,7 @@ internal static class JobTasks
     private static void StopIfObsolete(TaskPlan plan, Service service, JobRun run, ServiceTask task)
     {
         if (task.Desired > TaskState.Complete || task.Status.State == TaskState.Complete)
-            return;
+            return; // already stopping, or has succeeded
         if (plan.CompletedSlots.Contains(task.SlotKey))
         {
             plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has completed the slot

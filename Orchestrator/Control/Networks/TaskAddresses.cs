@@ -69,6 +69,7 @@ public sealed class TaskAddresses
     /// <summary>The address of the newest task, including finished tasks that are still stored.</summary>
     private NetworkAddress? NewestOn(NetworkId network)
     {
+        // Claims are the store's secondary index. These name the tasks and services on the network.
         var services = _state.Claims.StartingWith(Claim.OnNetwork(network))
             .Select(claim => _state.Tasks.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value))
             .Distinct();
@@ -85,7 +86,7 @@ public sealed class TaskAddresses
         public long Run { get; set; }
     }
 
-    /// <summary>Iterates over the address ring, at most once per run.</summary>
+    /// <summary>Iterates over the network's addresses with wrap-around, at most once per scheduling run.</summary>
     /// <param name="last">the last allocated address; null or empty if none</param>
     private sealed class RingCursor(NetworkId network, AddressSpace ring, string? last)
     {

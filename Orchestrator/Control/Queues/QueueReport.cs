@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>One queue as the scheduler sees it. Shares are fractions of the cluster.</summary>
+/// <summary>A namespace's fair-share queue, as in Kueue or YARN. Shares are fractions of the cluster.</summary>
 /// <param name="Resources">CPU, memory, and the generic resources that the queue holds or is guaranteed</param>
 /// <param name="FairShare">for an idle queue, the share that it would have with a waiting task</param>
 public sealed record QueueReport(
@@ -15,7 +15,7 @@ public sealed record QueueReport(
 
     public double DominantShare => Resources.Max(resource => resource.Share);
 
-    /// <summary>By name. It reads the nodes and the waiting tasks.</summary>
+    /// <summary>All queues, ordered by name. Scans the nodes and the waiting tasks.</summary>
     public static ImmutableArray<QueueReport> Of(StateSnapshot state)
     {
         var waiting = Scheduling.Explaining.WaitingTasks.Of(state).ToLookup(

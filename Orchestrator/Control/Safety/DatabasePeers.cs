@@ -20,13 +20,15 @@ public static class DatabasePeers
             && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image).ToArray();
         var writers = similar.SelectMany(DataOf, (one, source) => (one, source))
             .ToLookup(writer => writer.source, writer => writer.one);
-        var peers = Array.FindAll(similar, one => DataOf(one)
-            .Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other))));
+        var peers = Array.FindAll(similar, HasOwnData);
         var isPeer = Array.Exists(peers, one => one.Id == service.Id);
         return isPeer ? [.. peers.Where(one => one.Id != service.Id)] : [];
+
+        bool HasOwnData(Service one) =>
+            DataOf(one).Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other)));
     }
 
-    /// <summary>Excludes services with a disruption budget, which names the peers explicitly.</summary>
+    /// <summary>Excludes autoscaled services, and those whose disruption budget names the peers explicitly.</summary>
     public static bool IsCandidate(StateSnapshot state, Service service) =>
         service.Spec is { Mode: { Kind: ModeKind.Replicated, Replicas: 1 } } spec && spec.Template.HasMounts()
         && StackOf(service) is not null && DataOf(service).Any() && state.PolicyOf(service) is null

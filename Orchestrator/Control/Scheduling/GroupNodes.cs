@@ -8,8 +8,10 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The per-node state of a group of identical pending tasks: the service's tasks and failures, affinities and
-/// dependencies. A claim reserves capacity for a task that cannot be placed until other tasks have stopped.
+/// The per-node state of a group of identical pending tasks: the service's tasks and failures, affinities, and
+/// dependencies (tasks whose network or volumes they share). Only nodes with such state are "known" and ranked here;
+/// the others keep their cached rank from the <see cref="NodePool"/>. A claim, like a nominated node in Kubernetes,
+/// reserves capacity for a task that cannot be placed until other tasks have stopped.
 /// </summary>
 internal sealed class GroupNodes
 {
@@ -61,18 +63,17 @@ internal sealed class GroupNodes
     /// <summary>The data location of the current task. Slots of one group may have different volumes.</summary>
     public DataLocation Data { get; set; } = DataLocation.Anywhere;
 
-    /// <summary>Null for a service that has no earlier tasks.</summary>
+    /// <summary>Admits replacements to nodes under memory or disk pressure. Null without earlier tasks.</summary>
     public PressureAllowance? Pressure { get; private set; }
 
     /// <summary>The group's unique number within the table, from 1.</summary>
     public long Group => _group;
 
-    /// <summary>The nodes with group-specific state.</summary>
     public IReadOnlyList<Candidate> Known => _known;
 
+    /// <summary>The node resources, such as host ports, that the last <see cref="Place"/> has allocated.</summary>
     public TaskGrant? LastGrant { get; private set; }
 
-    /// <summary>Loads the service's task counts and recent failures from the state.</summary>
     public GroupNodes Read(StateSnapshot state, DateTimeOffset now)
     {
         Pressure = new PressureAllowance(state, _table);
@@ -106,8 +107,7 @@ internal sealed class GroupNodes
                 Track(candidate).AddFailure();
     }
 
-    /// <summary>Records the placement of one of the group's tasks.</summary>
-    /// <returns>the other nodes whose rank has changed</returns>
+    /// <returns>the other nodes whose rank this placement has changed</returns>
     public IReadOnlyList<Candidate> Place(Candidate candidate)
     {
         // Skips one port per failure: a port held by another process would fail every time.
@@ -162,8 +162,7 @@ internal sealed class GroupNodes
         RankOf(candidate, NodeRank.Of(Request, candidate),
             _affinities.UnmetSoftCount(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0));
 
-    /// <summary>The rank of a node without group-specific state.</summary>
-    /// <param name="rank">its rank in the pool</param>
+    /// <param name="rank">the node's rank in the pool</param>
     public GroupRank RankOfUnknown(NodeRank rank) =>
         new(0, rank.Unmet + _affinities.DefaultUnmetSoftCount, 0, rank with { Unmet = 0 });
 
@@ -171,8 +170,9 @@ internal sealed class GroupNodes
     {
         var failures = candidate.FailuresIn(_group);
         // The usage strategy also spreads tasks evenly over the tasks whose network or volumes they share.
-        var spreads = Request.Demand is null ? Request.Strategy == SchedulingStrategy.Spread : !_dependencies.IsEmpty;
-        if (Request.Demand is not null && !spreads)
+        var usesLoad = Request.Demand is not null; // set only by the usage strategy
+        var spreads = usesLoad ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
+        if (usesLoad && !spreads)
             rank = rank with
             {
                 Share = rank.Share + (AllReplicasPenalty * StayingOn(candidate) / Math.Max(1, Request.Replicas - 1)),

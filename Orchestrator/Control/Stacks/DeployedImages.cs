@@ -1,14 +1,16 @@
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Records in a stack revision the images that a later deployment without a build reuses. Pure.</summary>
+/// <summary>
+/// Records in a stack revision the images that a later deployment without a build reuses. A rollback does not rerun a
+/// one-shot service, such as a migration, so the image that it would have restored is kept as
+/// <see cref="RecordedService.RolledBackImage"/> until the service is deployed again or its image changes. Pure.
+/// </summary>
 public static class DeployedImages
 {
-    /// <summary>If a rollback has skipped a one-shot service, such as a migration, its earlier image counts.</summary>
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 
     /// <param name="current">the new revision, with the images that its own deployment has built</param>
-    /// <param name="last">the previous revision</param>
     public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> all)
     {
         var target = all.FirstOrDefault(item => item.Number == current.RollbackTo);

@@ -2,9 +2,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// The schema of the store. Apply, snapshots, backups, diffs, events and format checks use these descriptors.
-/// </summary>
+/// <summary>The store's schema: per table, its name, the log format that introduced it, and its event rules.</summary>
 public static class StoredKinds
 {
     /// <summary>

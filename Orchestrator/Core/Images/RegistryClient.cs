@@ -76,7 +76,6 @@ public sealed class RegistryClient(
             return ImageManifest.ReadVolumes(config.Body);
         }, ct);
 
-    /// <summary>Verifies the credentials with the registry.</summary>
     /// <exception cref="RegistryException">the registry rejects them or does not respond</exception>
     public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
         GuardAsync(registry, async token =>

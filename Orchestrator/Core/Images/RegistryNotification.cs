@@ -5,10 +5,7 @@ namespace Orchestrator.Core.Images;
 /// <summary>Recognizes the webhook notifications of distribution (also GitLab's registry) and Harbor. Pure.</summary>
 public static class RegistryNotification
 {
-    /// <summary>
-    /// Whether the body reports only events that give no tag a new image, such as pulls and uploads of layers. False
-    /// for a body of an unknown format.
-    /// </summary>
+    /// <summary>Whether no event gives a tag a new image, as with pulls and layer uploads. False if unknown.</summary>
     public static bool ChangesNoTag(ReadOnlyMemory<byte> body)
     {
         if (body.IsEmpty)

@@ -1,7 +1,8 @@
 namespace Orchestrator.Core.Names;
 
 /// <summary>
-/// Marks the temporary service of <c>exec --new</c>. Its task runs no program of the image, and waits for commands.
+/// Labels of the temporary service of <c>exec --new</c>, which resembles <c>docker compose run</c>. Its task does not
+/// run the image's entrypoint, and only waits for exec commands.
 /// </summary>
 public static class OneOffLabels
 {
@@ -13,6 +14,6 @@ public static class OneOffLabels
     /// <summary>The id of the manager that serves the session.</summary>
     public const string Manager = "com.swarmnet.one-off.manager";
 
-    /// <summary>Present if no other writer of its data may start beside it.</summary>
+    /// <summary>Present if other tasks that write to the same data must wait until this task has ended.</summary>
     public const string Exclusive = "com.swarmnet.one-off.exclusive";
 }

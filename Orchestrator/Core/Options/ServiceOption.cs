@@ -33,7 +33,7 @@ public abstract class ServiceOption(string label)
     /// <summary>The option is refused until all managers support this log format.</summary>
     public int RequiredFormat { get; init; }
 
-    /// <summary>Tasks are placed only on nodes with this ability.</summary>
+    /// <summary>Tasks are placed only on nodes whose agent version supports this feature.</summary>
     public AgentAbilities RequiredAbility { get; init; }
 
     /// <summary>The option cannot be enabled until all nodes with cluster networking have this ability.</summary>
@@ -44,7 +44,7 @@ public abstract class ServiceOption(string label)
 
     public bool IsSet(ServiceSpec spec) => TextIn(spec) is not null;
 
-    /// <summary>Whether this label value counts for the task template, the requirements and conflicts.</summary>
+    /// <summary>Whether the value enables the option, so it counts for template, requirements and conflicts.</summary>
     public abstract bool IsActive(string text);
 
     /// <returns>an error message, or null if the label is absent or valid</returns>

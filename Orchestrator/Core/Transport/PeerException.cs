@@ -6,7 +6,6 @@ public sealed class PeerException(PeerProblem problem, string message, Exception
 {
     public PeerProblem Problem { get; } = problem;
 
-    /// <summary>Finds this exception among the inner exceptions of an HTTP client error.</summary>
     public static PeerException? FindIn(Exception? error)
     {
         while (error is not null and not PeerException)

@@ -25,7 +25,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     private readonly HostContext _context;
     private readonly ILogger _logger;
 
-    // Two groups, because the loops that propose commands must stop before the Raft loop.
+    // Stopped separately, because the loops that propose commands must stop before the Raft loop.
     private readonly LoopGroup _raftLoops;
     private readonly LoopGroup _managerLoops;
     private readonly GroupJoiner _joiner;
@@ -81,6 +81,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public HistoryStore History { get; }
 
+    /// <summary>The sessions of <c>exec --new</c> that this manager serves.</summary>
     public OneOffSessions OneOffs { get; } = new();
 
     /// <summary>For all callers except the leader's loops, which have their own proposer for each term.</summary>
@@ -114,7 +115,6 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens the Raft log, and starts Raft and the manager's loops.</summary>
     /// <param name="address">the advertised <c>ip:port</c></param>
     /// <exception cref="LogException">the log cannot be used</exception>
     public static ManagerReplica Start(
@@ -204,6 +204,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         await new QuorumAlarm(hooks, Group, self, ReadUnconfirmedAsync).RunAsync(ct);
     }
 
+    /// <summary>The state including uncommitted entries: after a restart without quorum, none can commit.</summary>
     private async Task<StateSnapshot> ReadUnconfirmedAsync(CancellationToken ct)
     {
         var copy = new StateStore();

@@ -45,7 +45,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
             if (message is null)
                 break;
             context.Sessions.Touch(session.Node);
-            // The node may be stored as suspect, and must become ready again.
+            // A node whose state is Unknown (suspected down) must become ready again.
             if (context.State.Node(session.Node) is { Status.State: NodeState.Unknown })
                 session.Wake();
             switch (message)
@@ -64,12 +64,12 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                     break;
                 case NetworkReceipt receipt:
                     session.Networks.Acknowledge(receipt.Number);
-                    context.Held.Acknowledge(session.Node, session.Networks.AppliedVersion);
+                    context.Held.Acknowledge(session.Node, session.Networks.AppliedVersion); // releases delayed stops
                     break;
                 case UsageReport usage:
                     context.Usage.Add(session.Node, usage);
                     break;
-                case ActivationRequest request:
+                case ActivationRequest request: // scale from zero
                     foreach (var service in request.Services)
                         if (service.Value is not null && context.State.Service(service) is not null)
                             context.Dispatch.Activate(service);

@@ -11,8 +11,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
-/// This host's data plane: programs the kernel from the agent's tasks and the managers' "sets", which are numbered
-/// updates: complete states or deltas. The configuration keeps working while the daemon is down.
+/// This host's data plane, like kube-proxy plus a CNI plugin. It programs the kernel from the agent's tasks and from
+/// the "view", its copy of the cluster's network state. Managers update the view with numbered "sets", each a full sync
+/// or a delta. The configuration keeps working while the daemon is down.
 /// </summary>
 /// <remarks>
 /// It runs four loops. The apply loop programs routes; connections depend on it, so it never waits for the disk or a
@@ -24,7 +25,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Batches changes, except those that a task is waiting for.</summary>
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>DNS fails without the helper process, and checking it only takes three file lookups.</summary>
+    /// <summary>DNS fails without its helper process, and checking the process only takes three file lookups.</summary>
     private static readonly TimeSpan HelperPoll = TimeSpan.FromSeconds(2);
 
     /// <summary>Without a session for this long, the managers count as lost. It outlasts an election.</summary>
@@ -62,7 +63,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Why tasks cannot join networks although routing works; empty if they can.</summary>
     private volatile string _joinError = "";
 
-    /// <summary>Counts complete sets, each of which restarts the set numbering.</summary>
+    /// <summary>Each full sync restarts the set numbering, so a number is only valid with this count.</summary>
     private int _fullSyncs;
 
     public NodeNetwork(NodeNetworkSettings settings, TimeProvider time, ILoggerFactory loggers)
@@ -330,7 +331,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         while (true)
         {
-            await (_reconciler is { Proxy.IsActive: true } ? _proxy.WaitAsync(HelperPoll, ct) : _proxy.WaitAsync(ct));
+            var polls = _reconciler is { Proxy.IsActive: true };
+            await (polls ? _proxy.WaitAsync(HelperPoll, ct) : _proxy.WaitAsync(ct));
             if (Volatile.Read(ref _routed) is not { } routed || _reconciler?.Proxy is not { } proxy)
                 continue;
             var mesh = proxy.Mesh;
@@ -338,7 +340,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Number > 0;
             await proxy.ApplyAsync(routed.Desired, ct);
             await _demand.ConnectAsync(proxy.QueueingProxies, ct);
-            if (!ReferenceEquals(mesh, proxy.Mesh))
+            if (!ReferenceEquals(mesh, proxy.Mesh)) // the apply loop depends on the proxy's routing mesh state
             {
                 _urgent.Set();
                 _changed.Set();
@@ -438,10 +440,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    /// <summary>
-    /// After a reboot the router is gone, and the managers may be unreachable for long, so the saved view is applied.
-    /// An existing router is more current than the file.
-    /// </summary>
+    /// <summary>A reboot loses the router, and managers may stay unreachable, so the saved view is applied.</summary>
     private async Task InitializeAsync(CancellationToken ct)
     {
         if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
@@ -452,11 +451,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <param name="repairs">also use it if the router exists, but it or the host's rules are broken</param>
     private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
     {
-        if (Desired.View.Self != 0 || _saved.Load() is not { } view)
+        if (Desired.View.Self != 0 || _saved.Load() is not { } view) // Self, the node's number, is 0 without a view
             return;
         var netns = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
         if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
-            return;
+            return; // an existing router is more current than the file
         lock (_gate)
             if (_desired.View.Self == 0)
                 _desired = _desired with { View = view with { Number = 0 } };
@@ -467,7 +466,6 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         && (await _programs.RunAsync(_settings.HostNetns, ["nft", "list", "tables"], "", ct))
             .Split('\n').Contains($"table {HostRules.Table}");
 
-    /// <summary>Applies the current desired state, and completes the waiting tasks.</summary>
     private async Task StepAsync(string problem, bool fullCheck, CancellationToken ct)
     {
         using var permit = await _applyLock.AcquireAsync(ct);
@@ -495,7 +493,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
 
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
-        CompleteWaiting(!applies && Acknowledge(desired.View.Number, fullSyncs), problem, desired, waiting);
+        var isAcknowledged = !applies && Acknowledge(desired.View.Number, fullSyncs);
+        CompleteWaiting(isAcknowledged, problem, desired, waiting);
         if (applies)
             PassToProxy(new RoutedState(desired, (desired.View.Number, fullSyncs)));
     }
@@ -601,9 +600,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private string ResolverPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 
     /// <summary>A desired state whose routes have been applied.</summary>
-    /// <param name="Complete">
-    /// the last set that was applied in full and so may be acknowledged, with the count of complete sets at that time
-    /// </param>
+    /// <param name="Complete">the last fully applied set, with <see cref="_fullSyncs"/> at that time</param>
     private sealed record RoutedState(NetworkIntent Desired, (ulong Number, int Count)? Complete);
 
     /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>

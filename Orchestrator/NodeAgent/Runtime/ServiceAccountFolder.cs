@@ -31,9 +31,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
             yield return $"SWARMNET_HOST={Host}";
     }
 
-    /// <param name="isMounted">
-    /// for a container, whose user is unknown: its token is readable by all, and the outer directory protects it
-    /// </param>
+    /// <param name="isMounted">for a container, whose user is unknown: only the outer folder guards the token</param>
     /// <exception cref="IOException">the files cannot be written</exception>
     public void Create(string ns, bool isMounted)
     {

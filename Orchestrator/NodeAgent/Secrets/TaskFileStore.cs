@@ -11,11 +11,10 @@ namespace Orchestrator.NodeAgent.Secrets;
 /// <summary>
 /// Holds the secrets and configs received from managers, and the files that tasks read. Both are in memory only.
 /// The files survive a daemon restart; the received content does not, and is requested again. Thread-safe.
-/// A provided secret gets its value for each task from a plugin (its driver). An upload is a secret with project files.
+/// A "provided" secret gets its value for each task from a plugin, as with Docker's secret drivers. An "upload" is a
+/// secret that holds a packed file or folder from the user's project, which is unpacked and mounted.
 /// </summary>
-/// <param name="root">
-/// a tmpfs folder that exists only while it has content; empty if this host cannot provide secrets and configs
-/// </param>
+/// <param name="root">a tmpfs folder, present only while it has content; empty if the host cannot provide one</param>
 internal sealed class TaskFileStore(string root)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -23,7 +22,6 @@ internal sealed class TaskFileStore(string root)
     /// <summary>Lets other users traverse the root to reach their own folders.</summary>
     private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>The suffix of a folder that is still being written.</summary>
     private const string StagingSuffix = ".new";
 
     private const string AccountSuffix = ".account";
@@ -141,9 +139,7 @@ internal sealed class TaskFileStore(string root)
     /// <param name="container">the result of <see cref="ContainerSetup.Apply"/></param>
     /// <param name="nameInPod">its name in the pod; empty for the main container</param>
     /// <returns>null if the container references no secrets or configs</returns>
-    /// <exception cref="RuntimeException">
-    /// Pending: a manager has not sent them yet; Rejected: the files cannot be created on this host
-    /// </exception>
+    /// <exception cref="RuntimeException">Pending: not received yet; Rejected: this host cannot create them</exception>
     public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string nameInPod = "")
     {
         if (container.HasUploads())
@@ -182,7 +178,7 @@ internal sealed class TaskFileStore(string root)
             }
     }
 
-    /// <summary>As <see cref="Prepare"/>, for an executable file of the daemon's own.</summary>
+    /// <summary>As <see cref="Prepare"/>, for an executable that the daemon itself supplies.</summary>
     public TaskFolder PrepareProgram(TaskId task, string target, byte[] content)
     {
         if (!IsAvailable)
@@ -197,7 +193,7 @@ internal sealed class TaskFileStore(string root)
     internal UploadFolder UploadsOf(TaskId task, ContainerSpec container, string nameInPod) =>
         new(FolderOf(task, nameInPod) + UploadsSuffix, container);
 
-    /// <summary>The configs, then the secrets, that the container takes as variables.</summary>
+    /// <summary>The configs, then the secrets, that the container gets as environment variables.</summary>
     /// <exception cref="RuntimeException">Pending: a manager has to send them first; Rejected: bad template</exception>
     public ImmutableArray<VariableSource> VariablesOf(ContainerSpec container, TemplateContext task)
     {
@@ -230,10 +226,7 @@ internal sealed class TaskFileStore(string root)
         return false;
     }
 
-    /// <summary>
-    /// Verifies a task's files before its start. Docker would mount empty directories in place of missing files, and
-    /// the task would run without its secrets.
-    /// </summary>
+    /// <summary>Call before a start: Docker would mount empty directories in place of missing secrets.</summary>
     /// <exception cref="RuntimeException">Rejected: the host has restarted since they were written</exception>
     public void Require(TaskId task, ContainerSpec container, string nameInPod = "")
     {

@@ -4,7 +4,7 @@ namespace Orchestrator.NodeAgent.Traffic;
 
 /// <summary>
 /// Searches and follows this node's access log, with one batch in memory at a time. Rotation renames each file to the
-/// next generation; generation 0 is the newest.
+/// next generation, as logrotate does: generation 0 is the newest, and an open file that was deleted has -1.
 /// </summary>
 public sealed class AccessLogReader(string directory, TimeProvider time)
 {
@@ -89,6 +89,7 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
             .Skip(found - (request.Tail ?? found));
     }
 
+    /// <summary>Opens the next newer file, or the oldest one if the current file is null or deleted.</summary>
     /// <returns>null while the file is the newest one, or during a rotation</returns>
     private AccessLogFile? OpenSuccessor(AccessLogFile? current)
     {

@@ -21,6 +21,7 @@ public sealed record PeerHello
 
     [Key(2)] public ulong To { get; init; }
 
+    /// <summary>A random ID of the Raft group that changes on forced recovery, to reject earlier members.</summary>
     [Key(3)] public ulong Incarnation { get; init; }
 
     /// <summary>The sender's <c>ip:port</c> for replies, which a lagging receiver may not know. May be empty.</summary>
@@ -30,7 +31,7 @@ public sealed record PeerHello
     [Key(5)] public int Format { get; init; } = 4;
 }
 
-/// <summary>One message. Each kind uses only some of the fields.</summary>
+/// <summary>The wire form of a <see cref="Message"/>, which documents the fields. Each kind uses only some.</summary>
 [MessagePackObject]
 public sealed record PeerFrame
 {
@@ -45,9 +46,9 @@ public sealed record PeerFrame
 
     [Key(4)] public ulong Commit { get; init; }
 
-    [Key(5)] public ulong ReadRound { get; init; }
+    [Key(5)] public ulong ReadRound { get; init; } // ReadIndex: matches an append with its reply
 
-    [Key(6)] public ulong Ticket { get; init; }
+    [Key(6)] public ulong Ticket { get; init; } // a request ID that the reply echoes
 
     /// <summary>Granted, accepted or installed. In a vote request: part of a leadership transfer.</summary>
     [Key(7)] public bool Flag { get; init; }
@@ -60,16 +61,16 @@ public sealed record PeerFrame
 
     [Key(10)] public long Offset { get; init; }
 
-    [Key(11)] public long Total { get; init; }
+    [Key(11)] public long Total { get; init; } // the snapshot's size
 
     [Key(12)] public ReadOnlyMemory<byte> Membership { get; init; }
 
-    [Key(13)] public ulong Rejected { get; init; }
+    [Key(13)] public ulong Rejected { get; init; } // the index that an append reply rejects
 
     /// <summary>A <see cref="ProposeResult"/>.</summary>
     [Key(14)] public int Reason { get; init; }
 
-    [Key(15)] public ulong Acknowledged { get; init; }
+    [Key(15)] public ulong Acknowledged { get; init; } // the index that the receiver has confirmed as durable
 }
 
 /// <summary>A log entry. Its index follows from its position in the frame.</summary>

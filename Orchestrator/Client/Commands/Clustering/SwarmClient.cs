@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Clustering;
 
-/// <summary>API calls for cluster membership and settings.</summary>
 internal static class SwarmClient
 {
     public static Task<SwarmDto> GetSwarmAsync(this ApiClient api, CancellationToken ct) =>

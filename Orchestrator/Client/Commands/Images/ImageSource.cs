@@ -10,7 +10,6 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
 {
     public void Dispose() => Archive.Dispose();
 
-    /// <summary>Normalizes an image argument to <c>name:tag</c>.</summary>
     public static string TagOf(string image) => ImageName.TryParse(image, out var name) && name.Digest.Length == 0
         ? PushedReference.TagOf(name)
         : throw CliException.Usage(

@@ -6,6 +6,10 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
+/// <summary>
+/// Like <c>kubectl delete</c>. An object is "applied" if <c>apply</c> has created it, and is then identified by its
+/// origin, <c>Kind/name</c>. All namespaces are planned first, then changed, and then each name is reported.
+/// </summary>
 internal static class DeleteCommand
 {
     private const string IgnoreMissing = "--ignore-not-found";

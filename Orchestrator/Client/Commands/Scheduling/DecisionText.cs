@@ -61,7 +61,7 @@ internal static class DecisionText
 
     private static Func<NodeVerdictDto, string> Cell(Func<NodeScoreDto, string> value) => node => value(node.Score!);
 
-    /// <summary>The score columns. A column that is 0 for all nodes is omitted unless IsAlways is set.</summary>
+    /// <summary>A column that is 0 for all nodes is omitted unless IsAlways is set.</summary>
     private static IEnumerable<(string Header, bool IsAlways, Func<NodeScoreDto, string> Value)> ScoreColumns(
         IReadOnlyList<string> spreadOver) =>
     [

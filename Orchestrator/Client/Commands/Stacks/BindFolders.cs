@@ -1,9 +1,6 @@
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Creates missing sources of bind mounts, as Compose does, but on this host only. If every node created them, a task
-/// that moves would start on an empty folder.
-/// </summary>
+/// <summary>Creates missing bind sources on this host only: elsewhere, a moved task would start without data.</summary>
 internal static class BindFolders
 {
     public static async Task CreateAsync(Invocation run, ImmutableArray<string> folders, CancellationToken ct)

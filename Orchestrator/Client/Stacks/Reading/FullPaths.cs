@@ -2,10 +2,7 @@ using Orchestrator.Client.Stacks.Planning;
 
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>
-/// Relative paths start from the folder of their own file. When files are merged, the paths of files in other folders
-/// are made absolute.
-/// </summary>
+/// <summary>Makes the paths of merged files from other folders absolute: each is relative to its own file.</summary>
 /// <param name="folder">the base folder of the merged file; empty if unknown</param>
 internal sealed class FullPaths(string folder)
 {

@@ -5,18 +5,15 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
-/// <summary>
-/// The leader's forecasts. The autoscaler reads them without waiting, while one other thread calls
-/// <see cref="Refresh"/>, which reads the history.
-/// </summary>
+/// <summary>The leader's forecasts. Reads never wait; one other thread calls <see cref="Refresh"/>.</summary>
 public sealed class ForecastCache(IUsageHistory history)
 {
     private readonly ConcurrentDictionary<ServiceId, Entry?> _entries = new();
 
-    /// <summary>The services whose forecast has been read.</summary>
+    /// <summary>The services whose forecast the autoscaler has requested, and which therefore need a refresh.</summary>
     public ICollection<ServiceId> Services => _entries.Keys;
 
-    /// <returns>null until the next refresh, if the service or its policy is new</returns>
+    /// <returns>the minimum replicas for the forecast load; null until a new service or policy is refreshed</returns>
     public int? FloorAt(DateTimeOffset now, StateSnapshot state, Service service) =>
         Read(service)?.FloorAt(now, state.PolicyOf(service)!, service.Spec, (int)state.ReplicasOf(service));
 

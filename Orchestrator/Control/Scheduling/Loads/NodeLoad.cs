@@ -2,7 +2,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling.Loads;
 
-/// <summary>A node's predicted usage, and the score that the usage strategy ranks it by.</summary>
+/// <summary>A node's predicted usage, and its score for the usage (load-aware) strategy. Lower is better.</summary>
 internal sealed class NodeLoad
 {
     /// <summary>The score of a node that uses all of one resource.</summary>
@@ -38,14 +38,15 @@ internal sealed class NodeLoad
 
     public LoadVector Capacity { get; }
 
+    /// <summary>Set by the operator. It divides the score, so a node with a higher weight gets more load.</summary>
     public double Weight { get; }
 
     public NodeReading Reading { get; } = new();
 
-    /// <summary>Before the placements of the current run.</summary>
+    /// <summary>The usage before the placements of the current scheduling run.</summary>
     public LoadVector Stored { get; set; }
 
-    /// <summary>With the placements of the current run.</summary>
+    /// <summary>The usage including those placements.</summary>
     public LoadVector Used { get; set; }
 
     public long ScoreWith(LoadVector added) => ScoreOf(Used + added);
@@ -70,7 +71,7 @@ internal sealed class NodeLoad
 
     /// <summary>
     /// Usage cannot be measured above 100%, so a saturated node whose usage is scaled down would attract tasks forever.
-    /// The scaling therefore fades out between 75% and 100%.
+    /// The result is therefore at least 4 * share - 3, which rises from 0 at 75% usage to 1 at 100%.
     /// </summary>
     private static double Weighted(double share, double weight) =>
         weight == 0 ? 0 : Math.Max(share * weight, Math.Min(share, (4 * share) - 3));

@@ -20,7 +20,7 @@ public sealed record ResticStreamRequest : StreamRequest
 
     [Key(0)] public ResticOperation Operation { get; init; }
 
-    /// <summary>An earlier operation of the same run is stopped first. Empty outside of runs.</summary>
+    /// <summary>An earlier operation of the same backup or restore is stopped first. Empty outside of one.</summary>
     [Key(1)] public string RunId { get; init; } = "";
 
     [Key(2)] public ResticAccess Access { get; init; } = new();
@@ -42,7 +42,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Files modified since then, by the node's clock, are read even if they equal the parent's.</summary>
     [Key(8)] public DateTimeOffset? RereadSince { get; init; }
 
-    /// <summary>Replaces <see cref="Forget"/> if the manager is older than 0.4.</summary>
+    /// <summary>Sent instead of <see cref="Forget"/> by managers older than 0.4.</summary>
     [Key(9)] public BackupRetention Retention { get; init; } = new();
 
     /// <summary>restic is stopped when it makes no progress for this long.</summary>
@@ -51,22 +51,25 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Ids of the snapshots to prune. Needs <see cref="AgentAbilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
-    /// <summary>The volume was emptied if all its files were created after this time. Null for no check.</summary>
+    /// <summary>
+    /// Guards against backing up wiped data: the backup fails with <see cref="ResticResult.IsEmptied"/> if all files
+    /// of the volume were created after this time. Null for no check.
+    /// </summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
     /// <summary>
-    /// The database was emptied if its dump is smaller, which the leader checks. For files, it is a further condition
-    /// of <see cref="HadDataAt"/> unless it is 0.
+    /// A smaller database dump counts as wiped, which the leader checks. A volume's files count as wiped (see
+    /// <see cref="HadDataAt"/>) only if their total size is smaller. 0 for no size check.
     /// </summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 
-    /// <summary>The copy whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>
+    /// <summary>The volume whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>
     [Key(14)] public VolumeReference? Source { get; init; }
 
     /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
     [Key(15)] public string Subset { get; init; } = "";
 
-    /// <summary>With <see cref="HadDataAt"/>: a single new file below this size also counts as emptied data.</summary>
+    /// <summary>With <see cref="HadDataAt"/>: below this total size, even one new file counts as wiped.</summary>
     [Key(16)] public long MinFileBytes { get; init; }
 }
 
@@ -172,7 +175,7 @@ public sealed record ResticResult
     /// <summary>The repository is a folder on a network file system, so it outlives the node.</summary>
     [Key(8)] public bool IsOnNetworkStorage { get; init; }
 
-    /// <summary>The error is that the data was emptied in place. No snapshot was saved.</summary>
+    /// <summary>The error is that the data appears to have been wiped. No snapshot was saved.</summary>
     [Key(9)] public bool IsEmptied { get; init; }
 
     /// <summary>Informational text for the user, such as a dump command's standard error.</summary>

@@ -12,12 +12,13 @@ public static class DefaultOrder
             : UpdateOrder.StopFirst;
 
     /// <summary>
-    /// Carries the stored default over to an update. A client that writes back the output of <c>inspect</c> has not
-    /// chosen start-first, which as a stated order would let two tasks write to a volume that is added later.
+    /// Keeps a default order implicit across an update. A client that writes back the output of <c>inspect</c> has not
+    /// chosen start-first, which as an explicit order would let two tasks write to a volume that is added later.
     /// </summary>
     public static ServiceSpec Inherit(ServiceSpec spec, ServiceSpec stored)
     {
         spec = spec with { HasAutomaticOrder = stored.HasAutomaticOrder };
+        // Only a spec that has all defaults filled in can be the output of inspect.
         if (Of(stored) != UpdateOrder.StartFirst || !Canonical.Same(spec, SpecDefaults.Insert(spec)))
             return spec;
         return spec with

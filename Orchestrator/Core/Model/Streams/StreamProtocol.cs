@@ -2,10 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Requests that an agent connect to the manager that waits for a stream. May arrive more than once. Only for agents
-/// with <see cref="AgentHello.SupportsStreams"/>.
-/// </summary>
+/// <summary>Tells an agent with <see cref="AgentHello.SupportsStreams"/> to dial a manager. May be repeated.</summary>
 [MessagePackObject]
 public sealed record StreamInvitation : ManagerMessage
 {

@@ -36,11 +36,11 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     /// <summary>Extracts all entries into an existing directory.</summary>
     public void ExtractInto(Stream archive, string directory) => Extract(archive, _ => (directory, path => path));
 
-    /// <summary>Extracts the archive of one source path. Only the source's copy is created or changed.</summary>
+    /// <summary>Extracts the archive of one source path, as <c>docker cp</c> does. Only its copy is changed.</summary>
     /// <param name="source">the result of <see cref="CopyPlan.NameOf"/></param>
     public void ExtractCopy(Stream archive, string source, string destination) => Extract(archive, first =>
     {
-        var isContents = source == CopyPlan.Contents;
+        var isContents = source == CopyPlan.Contents; // as in "docker cp dir/."
         var isDirectory = isContents || first.EntryType == TarEntryType.Directory;
         // An earlier download may have created a link here. The kernel still follows one before a trailing slash.
         var found = FileCalls.Stat(destination, followsLink: false)?.Kind ?? Resolve(destination).Kind;
@@ -52,6 +52,7 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
             found = PathKind.Missing;
         }
         var plan = CopyPlan.For(source, isDirectory, destination, found);
+        // Entry paths start with the source's name (root), which is replaced by the name of the copy.
         string[] root = isContents ? [] : [.. Split(first.Name).Take(1)];
         string[] copy = plan.Name == CopyPlan.Contents ? [] : [plan.Name];
         return (plan.Directory, names => names.AsSpan().StartsWith(root)
@@ -92,6 +93,7 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         }
     }
 
+    /// <param name="plan">given the first entry, returns the target directory and the mapping of entry paths</param>
     private void Extract(Stream archive, Func<TarEntry, (string Directory, Func<string[], string[]> Map)> plan)
     {
         using var reader = new TarReader(archive, leaveOpen: true);

@@ -6,9 +6,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
-/// <summary>
-/// A client's WebSocket to a task. After the request, the manager only copies bytes between it and a node stream.
-/// </summary>
+/// <summary>A client's WebSocket to a task. After the request, bytes are only relayed to and from the node.</summary>
 internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
 {
     private const int MaxRequestBytes = 256 * 1024;

@@ -9,10 +9,10 @@ internal enum HookReason
     /// <summary>The next event in order.</summary>
     Next,
 
-    /// <summary>Tests whether the receiver accepts events other than the stuck one.</summary>
+    /// <summary>Tests whether the receiver accepts events other than the blocking one.</summary>
     Probe,
 
-    /// <summary>The oldest event of an object that was set aside, so that it does not block other objects.</summary>
+    /// <summary>The oldest event of a deferred object, which is retried apart from the ordered delivery.</summary>
     Aside,
 
     /// <summary>A user requested redelivery.</summary>
@@ -26,7 +26,7 @@ internal sealed record HookSend(HookReason Reason, ClusterEvent Event);
 /// <param name="WakeAt">when to plan again even without new events; null: never</param>
 internal sealed record HookStep(HookProgress Progress, HookSend? Send, DateTimeOffset? WakeAt);
 
-/// <summary>Tracks the probes: attempts to deliver a later event while one event is stuck (keeps failing).</summary>
+/// <summary>Tracks the probes: attempts to deliver a later event while the blocking event keeps failing.</summary>
 /// <param name="Tries">the number of failed probes</param>
 internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
 {
@@ -34,12 +34,12 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     /// <summary>
-    /// The stuck event was rejected a moment ago. Only then may a probe overtake it: otherwise the first probe after
+    /// The blocking event was rejected a moment ago. Only then may a probe overtake it: otherwise the first probe after
     /// an outage would be accepted, and the receiver would get its backlog out of order.
     /// </summary>
     public bool FollowsRejection { get; init; }
 
-    /// <summary>The receiver sent <c>Retry-After</c>, so the stuck event is not retried early.</summary>
+    /// <summary>The receiver sent <c>Retry-After</c>, so the blocking event is not retried early.</summary>
     public bool IsThrottled { get; init; }
 
     /// <summary>The header is not stored, so it is assumed for the statuses that usually carry it.</summary>
@@ -49,7 +49,7 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     public HookProbing After(HookSend send, HookResult result, DateTimeOffset now) => send.Reason switch
     {
         HookReason.Next or HookReason.Probe when result.IsAccepted => default,
-        // Without a probe to send, the stuck event itself is retried on the probes' schedule.
+        // Without a probe to send, the blocking event itself is retried on the probes' schedule.
         HookReason.Next when result.IsOutage => Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
         HookReason.Next => this with { FollowsRejection = true, IsThrottled = result.RetryAfter > TimeSpan.Zero },
         HookReason.Probe => Failed(now),
@@ -84,8 +84,9 @@ internal sealed record HookResult(int Status, string Error)
 
 /// <summary>
 /// Decides what a webhook sends next, and updates its progress from the response. Events are sent in order, so a failed
-/// one is "stuck" (<see cref="HookProgress.Blocking"/>). If a probe (a later event of another object) is accepted, the
-/// stuck event is "set aside" (<see cref="HookProgress.Deferred"/>), and blocks only its own object. Pure.
+/// one blocks the rest (<see cref="HookProgress.Blocking"/>). To tell a poison message from an outage, a probe is sent:
+/// a later event of another object (service, node, etc.). If it is accepted, the failed event moves to a retry queue
+/// (<see cref="HookProgress.Deferred"/>), where it delays only the events of its own object. Pure.
 /// </summary>
 /// <param name="log">the retained events</param>
 /// <param name="matches">the webhook's event filter</param>
@@ -94,21 +95,21 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>Deliveries kept in the history, per outcome.</summary>
     private const int MaxHistory = 20;
 
-    /// <summary>Objects that can be set aside. Each adds about 130 bytes to every write of the webhook.</summary>
+    /// <summary>Objects that can be deferred. Each adds about 130 bytes to every write of the webhook.</summary>
     private const int MaxAside = 1000;
 
-    /// <summary>From this count on, events that were set aside expire sooner, to make room for others.</summary>
+    /// <summary>From this count on, deferred events expire sooner, to make room for others.</summary>
     private const int ManyAside = MaxAside / 2;
 
     /// <summary>
-    /// Attempts for one event before probing with others. One attempt suffices while objects are set aside, because
+    /// Attempts for one event before probing with others. One attempt suffices while objects are deferred, because
     /// the receiver is then known to accept other events.
     /// </summary>
     private const int TriesBeforeProbe = 3;
 
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
 
-    /// <summary>How long an event that was set aside is retried, while many are set aside.</summary>
+    /// <summary>Applies to deferred events from <see cref="ManyAside"/> on.</summary>
     private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromHours(1);
@@ -120,7 +121,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
 
     private static readonly TimeSpan MaxUnwrittenAge = TimeSpan.FromHours(1);
 
-    /// <summary>Picks, in this order: a redelivery, the next event or a probe, and an event set aside.</summary>
+    /// <summary>Picks, in this order: a redelivery, the next event or a probe, and a deferred event.</summary>
     public HookStep Next(HookProgress progress, HookProbing probing, DateTimeOffset now)
     {
         foreach (var cursor in progress.Redeliveries)
@@ -144,13 +145,13 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         {
             if (probing.FollowsRejection)
                 return Send(progress, HookReason.Probe, other);
-            if (!probing.IsThrottled)
+            if (!probing.IsThrottled) // retry early, because a probe needs a fresh rejection
                 return Send(progress, HookReason.Next, log.Find(progress.Blocking!.Cursor)!);
         }
         return NextAside(progress, isStuck && probing.NextTry > now ? probing.NextTry : null, now);
     }
 
-    /// <summary>Events that were set aside come last, because each may take a full response timeout.</summary>
+    /// <summary>Deferred events come last, because each may take a full response timeout.</summary>
     private HookStep NextAside(HookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
     {
         while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
@@ -171,7 +172,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     {
         var cursor = send.Event.Cursor;
         var stuck = IsSame(progress.Blocking, send.Event) ? progress.Blocking : null;
-        var before = send.Reason == HookReason.Aside ? progress.Deferred.First(item => item.Cursor == cursor) : stuck;
+        var before = send.Reason == HookReason.Aside ? progress.Deferred.First(one => one.Cursor == cursor) : stuck;
         var isCrowded = send.Reason == HookReason.Aside && progress.Deferred.Length >= ManyAside;
         var attempt = RecordAttempt(before, send, result, now, isCrowded ? ShortRetryPeriod : RetryPeriod, random);
         var isFinal = attempt.Outcome != HookOutcome.Waiting;
@@ -190,9 +191,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         };
     }
 
-    /// <summary>
-    /// Progress past skipped events is written lazily, but before the log drops events that the next leader needs.
-    /// </summary>
+    /// <summary>Progress is written lazily, but before the log drops events that the next leader needs.</summary>
     public bool LagsTooFar(HookProgress written) => log.FirstAfter(written.Cursor) is { } first
         && (log.CountAfter(written.Cursor) > MaxUnwritten || log.NewestAt - first.At > MaxUnwrittenAge);
 
@@ -225,8 +224,8 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     private ClusterEvent? ProbeOf(HookProgress progress, int tries)
     {
         var needed = progress.Deferred.IsEmpty ? TriesBeforeProbe : 1;
-        if (progress.Blocking is not { } stuck || stuck.Attempts < needed || progress.Deferred.Length >= MaxAside
-            || log.Find(stuck.Cursor) is null)
+        if (progress.Blocking is not { } stuck || stuck.Attempts < needed
+            || progress.Deferred.Length >= MaxAside || log.Find(stuck.Cursor) is null)
             return null;
         var known = progress.Deferred.Select(item => item.Subject).Append(stuck.Subject)
             .ToHashSet(StringComparer.Ordinal);
@@ -246,7 +245,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     }
 
     /// <summary>
-    /// After a successful probe, sets aside the stuck event and the events that the probe skipped. If the limit is
+    /// After a successful probe, defers the blocking event and the events that the probe skipped. If the limit is
     /// reached, the cursor stops there, and the probe's event is later sent again in order.
     /// </summary>
     private HookProgress SetAside(HookProgress progress, EventCursor accepted, DateTimeOffset now)
@@ -265,7 +264,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         return progress with { Cursor = done, Blocking = null, Deferred = aside };
     }
 
-    /// <summary>Advances an object that was set aside to its next event, or removes it if none is left.</summary>
+    /// <summary>Advances a deferred object to its next event, or removes it if none is left.</summary>
     private HookProgress AdvanceAside(HookProgress progress, HookDelivery first, DateTimeOffset now)
     {
         var next = log.After(first.Cursor).TakeWhile(item => !item.Cursor.IsAfter(progress.Cursor))

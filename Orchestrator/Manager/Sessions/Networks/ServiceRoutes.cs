@@ -13,7 +13,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// A service and its tasks, as sent to the nodes. Each <c>Routed</c> record is one row of their routing table. Pure.
+/// A service and its tasks as sent to the nodes, like a Kubernetes Service with its EndpointSlice. Each <c>Routed</c>
+/// record is one row of the nodes' routing table. A task "serves" if it may receive new connections. Pure.
 /// </summary>
 internal sealed record ServiceRoutes
 {
@@ -36,25 +37,44 @@ internal sealed record ServiceRoutes
     /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
     private bool IsClusterWide { get; init; }
 
-    /// <summary>Builds the rows of the service and its reachable tasks, and collects their networks.</summary>
     /// <param name="before">the routes of an earlier state; unchanged rows keep their objects</param>
     /// <returns>null if there is nothing to send</returns>
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
-        var stored = state.Service(id);
+        var stored = state.Service(id); // null once the service is removed
         var service = stored is null ? null : ServedSpecs.Of(state, stored); // with the domains that it serves now
         var sent = (stored ?? RemovalOrder.StillServing(state, id)) is { } routed
             ? RowOf(state, routed, service ?? routed)
             : null;
         if (sent is null && state.TasksOf(id).IsEmpty)
             return null;
-        var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var hasDomain = sent?.Http is { Routes.IsEmpty: false };
         var isClusterWide = hasDomain || HasOtherEntryPoint(state, stored, service, sent);
         var noneServes = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node)));
         if (sent is not null && service is not null && noneServes)
             sent = WithoutServingTask(state, service, sent);
+        var (tasks, networks, tasksNeedAllNodes) = TaskRows(state, id, stored, service, noneServes);
+        networks.UnionWith(sent?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
+        if (sent is null && tasks.Count == 0)
+            return null;
+        var next = new ServiceRoutes
+        {
+            Service = before?.Service is { } known && sent is not null && Canonical.Same(known, sent) ? known : sent,
+            Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
+            Networks = [.. networks.Select(network => new NetworkId(network))],
+            IsClusterWide = isClusterWide || tasksNeedAllNodes,
+            Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
+            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, sent?.Http),
+        };
+        return before is not null && next.IsSameAs(before) ? before : next;
+    }
+
+    private static (List<RoutedTask> Rows, SortedSet<string> Networks, bool NeedAllNodes) TaskRows(
+        StateSnapshot state, ServiceId id, Service? stored, Service? service, bool noneServes)
+    {
+        var (rows, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
+        var needAllNodes = false;
         // In an update, a new task in its min-ready period (Kubernetes' minReadySeconds) gets requests only through the
         // proxies, which can retry them on a fallback, an old task that keeps running.
         var fallbacks = stored is null ? [] : FallbackTasks.Fallbacks(state, stored);
@@ -67,26 +87,17 @@ internal sealed record ServiceRoutes
                 row = row with { IsFallback = true };
             else if (row.Serves && !noneServes && awaitingMinReady.Contains(task.Id))
                 row = row with { Serves = false, AwaitsMinReady = true };
-            tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
+            rows.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
-            isClusterWide |= NeedsAllNodes(state.SpecOf(task), isRemoved: service is null);
+            needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: service is null);
         }
-        networks.UnionWith(sent?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
-        if (sent is null && tasks.Count == 0)
-            return null;
-        var next = new ServiceRoutes
-        {
-            Service = before?.Service is { } known && sent is not null && Canonical.Same(known, sent) ? known : sent,
-            Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
-            Networks = [.. networks.Select(network => new NetworkId(network))],
-            IsClusterWide = isClusterWide,
-            Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
-            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, sent?.Http),
-        };
-        return before is not null && next.IsSameAs(before) ? before : next;
+        return (rows, networks, needAllNodes);
     }
 
-    /// <inheritdoc cref="Of"/>
+    /// <summary>
+    /// As <see cref="Of"/>, while a domain moves between two services. The old domains stay until the new owner has
+    /// taken the domain, and requests are then queued while it starts.
+    /// </summary>
     public static ServiceRoutes During(DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
@@ -94,7 +105,7 @@ internal sealed record ServiceRoutes
             next = next.WithDomainsOf(before, state);
         else if (next.Service is { Http: { } http } row)
         {
-            var hold = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true); // queues requests
+            var hold = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true);
             next = next with { Service = row with { Http = http with { Hold = hold } } };
         }
         if (before.Service is { } known && next.Service is { } sent && Canonical.Same(known, sent))
@@ -149,7 +160,10 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>Connections wait for a planned replacement, unless its database peers must reach it to start.</summary>
+    /// <summary>
+    /// New connections wait for a planned replacement. The exception is a member of a database cluster: its peers may
+    /// have to reach it before it is healthy, so DNS returns the starting task.
+    /// </summary>
     private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService row)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
@@ -164,7 +178,6 @@ internal sealed record ServiceRoutes
         service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
-    /// <summary>Returns a row only if the task is on its node and is reachable there.</summary>
     /// <param name="noneServes">no task serves on a node that is up, so those on nodes that are down are used</param>
     private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool noneServes)
     {
@@ -203,6 +216,7 @@ internal sealed record ServiceRoutes
         };
     }
 
+    /// <summary>A node whose daemon is down may still forward packets. Tasks without a substitute stay.</summary>
     private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneServes) =>
         RouteChanges.MayCarryTraffic(node)
         && ((noneServes && Serves(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
@@ -212,16 +226,13 @@ internal sealed record ServiceRoutes
         task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
         && PlannedOutages.Interrupts(state, service);
 
-    /// <summary>A task that loads a dump keeps its outgoing routes. No name that clients know resolves to it.</summary>
+    /// <summary>A task that restores a database dump keeps its outgoing routes, but clients cannot find it.</summary>
     private static RoutedTask Isolated(RoutedTask row) => row with
     {
         Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsDesired = false, IsTakingOver = false,
     };
 
-    /// <summary>
-    /// The task has local data, or writes to shared storage. Other replicas are no substitute for it: its peers need
-    /// its DNS name and its route.
-    /// </summary>
+    /// <summary>The task has local data or writes to shared storage, so its peers need this very task.</summary>
     private static bool IsStateful(StateSnapshot state, ServiceTask task) =>
         LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
 
@@ -259,7 +270,6 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>Whether the task may receive new connections.</summary>
     public static bool Serves(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 

@@ -4,7 +4,11 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Chooses the upstream servers for a name outside the cluster.</summary>
+/// <summary>
+/// Resolves a name outside the cluster. It prefers Docker's embedded resolver, then the client's own servers (--dns),
+/// both from the client's network namespace. Otherwise it queries from the host: the client's servers, else the
+/// engine's, else the host's. A client with only internal networks is refused that, as queries can leak data.
+/// </summary>
 /// <param name="engine">the engine's settings; null on a host whose tasks are processes</param>
 internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>? engine)
 {

@@ -1,8 +1,8 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// A task may bind or dial its service's name before it is ready, as a container does under Docker Compose. The name
-/// resolves to the task itself if it is the only replica, and to the starting replicas while none is ready. Pure.
+/// DNS answers for a task that looks up its own service, to bind or dial it before it is ready, as under Compose. The
+/// name resolves to the task itself if it is the only replica, and to the starting replicas while none is ready. Pure.
 /// </summary>
 internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, RoutedNetwork> networks)
 {

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>One family's addresses on the veth pair between a host and its router, the overlay's namespace.</summary>
-/// <param name="Block">contains all of them</param>
+/// <summary>The IPv4 or IPv6 addresses of the veth pair between a host and its router (overlay namespace).</summary>
+/// <param name="Block">the prefix that contains all addresses of this record</param>
 /// <param name="Entries">DNAT targets in the router: one for each host address on which a port is published</param>
 internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Router, IPNetwork Entries)
 {

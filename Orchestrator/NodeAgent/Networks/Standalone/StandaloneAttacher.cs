@@ -8,10 +8,7 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Networks.Standalone;
 
-/// <summary>
-/// Attaches standalone containers to attachable networks, as with <c>docker run --network</c>. The managers allocate
-/// the address, and release it when the container leaves.
-/// </summary>
+/// <summary>Implements <c>docker run --network</c>. The managers allocate and release the addresses.</summary>
 internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerRoster roster, KnownNetworks known)
 {
     /// <summary>Longer than a join takes, so that only a removed container is missing in two checks.</summary>
@@ -97,7 +94,6 @@ internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerRost
         _joined.TryRemove(endpoint, out _);
     }
 
-    /// <summary>Tries each manager until one can serve the request.</summary>
     private async Task<T> CallAsync<T>(Func<JoinClient, string, Task<T>> call)
     {
         JoinException? last = null;

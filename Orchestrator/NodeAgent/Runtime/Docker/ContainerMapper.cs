@@ -78,7 +78,6 @@ internal static class ContainerMapper
         };
     }
 
-    /// <summary>Adds the network and volumes that the container shares with other containers.</summary>
     public static void AddShared(Engine.HostConfig host, IReadOnlyList<SharedContainer> sources)
     {
         foreach (var (dependency, container, mounts) in sources)

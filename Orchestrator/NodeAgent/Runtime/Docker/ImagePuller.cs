@@ -8,10 +8,7 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
 {
     private const string AuthHeader = "X-Registry-Auth";
 
-    /// <summary>
-    /// After this long without a message, the engine is pinged. It may be unpacking a large layer, for which some
-    /// engines report no progress.
-    /// </summary>
+    /// <summary>Without a message for this long, the engine is pinged: some unpack large layers silently.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Consecutive <see cref="IdleTimeout"/> periods after which the pull counts as stalled.</summary>

@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 
-/// <summary>The instructions of a pass. All but the last three begin with a name in the current directory.</summary>
+/// <summary>
+/// The instructions of a pass: one rsync-like run that makes the receiver's directory tree equal to the sender's. All
+/// but the last three begin with a name in the current directory.
+/// </summary>
 internal enum TreeOperation : byte
 {
     /// <summary>Enters a directory, which is created if necessary, until <see cref="Close"/>.</summary>
@@ -26,13 +29,14 @@ internal enum TreeOperation : byte
 
     Write = 7,
 
+    /// <summary>Zeroes a range of the open file, by punching a hole if the file system can.</summary>
     Punch = 8,
 
     /// <summary>Sets the metadata of the open file or the current directory, and leaves it.</summary>
     Close = 9,
 }
 
-/// <summary>The encodings and limits that sender, receiver and index share.</summary>
+/// <summary>The encodings and limits that sender, receiver and the index of transferred files share.</summary>
 internal static class TreeWire
 {
     /// <summary>Files are compared and sent in blocks of at most this size.</summary>
