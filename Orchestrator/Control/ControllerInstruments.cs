@@ -3,7 +3,6 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control;
 
-/// <summary>Metrics of the leader's controllers.</summary>
 public static class ControllerInstruments
 {
     public static readonly Histogram<double> Decisions = Instruments.DurationHistogram(

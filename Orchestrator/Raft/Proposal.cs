@@ -17,10 +17,10 @@ internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, Ca
 
     public Task<Applied> Outcome => _done.Task;
 
-    /// <summary>0 until assigned.</summary>
+    /// <summary>The serial number by which retries are deduplicated; 0 until assigned.</summary>
     public ulong Sequence { get; set; }
 
-    /// <summary>The number of copies that were sent to a leader and not rejected.</summary>
+    /// <summary>How often the proposal was sent to a leader and not rejected.</summary>
     public int Copies { get; set; }
 
     /// <summary>The proposal waits to be resent to a leader.</summary>

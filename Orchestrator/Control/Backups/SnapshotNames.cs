@@ -1,8 +1,9 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The host names, tags and file names of snapshots. Users rely on them with plain restic: never change one. A lineage
-/// is the ID of a volume's data. A set is the snapshots of one stop of the tasks, and partners are its other volumes.
+/// The host names, tags and file names of restic snapshots. Users rely on them with plain restic: never change one.
+/// A lineage identifies a volume's data: a move keeps it, and a reset to an empty volume starts a new one. A set is a
+/// consistency group: the snapshots taken during one stop of the tasks. A volume's partners are the others in its set.
 /// </summary>
 public static class SnapshotNames
 {
@@ -44,14 +45,14 @@ public static class SnapshotNames
     /// <summary>Tags a pushed image's snapshot, and the cluster snapshots that need the image.</summary>
     public static string ImageTag(string image) => ImagePrefix + image.Split(':')[^1];
 
-    /// <summary>Tags the data that a dump will overwrite. It counts as replaced, so it is never a default.</summary>
+    /// <summary>Tags a safety snapshot, taken before a dump is loaded. It is never restored by default.</summary>
     public static ImmutableArray<string> UndoTagsOf(Cluster cluster, Volume copy) =>
         [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage, UndoTag];
 
     public static bool IsUndo(ResticSnapshot snapshot) => snapshot.Tags.Contains(UndoTag);
 
     /// <summary>The partners come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
-    /// <param name="copy">null for the cluster state</param>
+    /// <param name="copy">the saved volume on its node; null for the cluster state</param>
     public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] runs)
     {
         List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
@@ -72,6 +73,7 @@ public static class SnapshotNames
 
     public static bool IsEmpty(ResticSnapshot snapshot) => snapshot.Tags.Contains(ResticSnapshot.EmptyTag);
 
+    /// <summary>The user confirmed that this data supersedes that of the volume's earlier snapshots.</summary>
     public static bool IsAccepted(ResticSnapshot snapshot) => snapshot.Tags.Contains(AcceptedTag);
 
     public static bool HasLineage(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).Any();
@@ -80,7 +82,7 @@ public static class SnapshotNames
     public static string LineageOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).FirstOrDefault()
         ?? snapshot.Id[..Math.Min(LineageLength, snapshot.Id.Length)];
 
-    /// <returns>the accepted lineage when the snapshot was taken; null if that was the snapshot's own</returns>
+    /// <returns>the lineage that counted as good when the snapshot was taken; null if that was its own</returns>
     public static string? ReplacedLineageOf(ResticSnapshot snapshot) =>
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 

@@ -4,7 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Certificates;
 
-/// <summary>Certificates from the secrets that a service names, always in the service's namespace. Pure.</summary>
+/// <summary>Validates and selects the TLS certificates of <c>--domain-certificate</c>. Each PEM file is a secret in the
+/// service's namespace, with certificates, keys or both. Pure.</summary>
 public static class UserCertificates
 {
     /// <summary>The limit per namespace of hosts with a certificate from any source.</summary>
@@ -103,6 +104,7 @@ public static class UserCertificates
     }
 
     /// <summary>Checks that each file is readable, matches a host, is within its validity, and has a key.</summary>
+    /// <param name="isChecked">selects the rotated file, and skips the final checks of the files as a whole</param>
     private static string? FilesProblem(
         NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsUnpaired,
         Func<NamedBundle, bool>? isChecked = null)

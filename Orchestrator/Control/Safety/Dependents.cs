@@ -3,16 +3,16 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Finds the services that refer to a service, using the store's reverse index ("claims"). Pure.</summary>
+/// <summary>Finds the services that refer to a service, in the store's index (<see cref="Claim"/>). Pure.</summary>
 internal static class Dependents
 {
-    /// <summary>Services in any namespace that wait for this one, share with it, or use it for forward auth.</summary>
+    /// <summary>Services of any namespace that await it, share its network or volumes, or use it for auth.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, Service service) =>
         OwnersOfClaims(state, service.Id, service.Spec).Select(key => state.Unscoped.Services.GetValueOrDefault(key))
             .OfType<Service>().Concat(AuthServers.SitesOf(state, service.Id))
             .Where(other => other.Id != service.Id).DistinctBy(other => other.Id);
 
-    /// <summary>The newest revision of each service, even a removed one, that waits for or shares with it.</summary>
+    /// <summary>Like <see cref="Of"/> without auth, but as newest revisions, which outlive a removed service.</summary>
     public static IEnumerable<ServiceRevision> RevisionsOf(StateSnapshot state, ServiceRevision service) =>
         OwnersOfClaims(state, service.ServiceId, service.Spec).Select(key => state.Revisions.GetValueOrDefault(key))
             .OfType<ServiceRevision>().Where(other => other.ServiceId != service.ServiceId

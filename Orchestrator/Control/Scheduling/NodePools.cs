@@ -1,6 +1,9 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Caches one pool per pool key while the set of nodes is unchanged.</summary>
+/// <summary>
+/// Caches the ranked eligible nodes (a <see cref="NodePool"/>) for each set of task requirements, until a node is added
+/// or removed. A pool stays current by replaying the table's journal, which lists the nodes that have changed.
+/// </summary>
 internal sealed class NodePools(CandidateTable table)
 {
     /// <summary>Limits memory across all pools, at about 60 bytes per node.</summary>

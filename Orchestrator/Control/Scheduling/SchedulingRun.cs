@@ -6,7 +6,10 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>One pass over the pending tasks. Each placement is visible to the following ones.</summary>
+/// <summary>
+/// One scheduler pass over the pending tasks, in batches of identical tasks. Each placement is visible to later ones.
+/// A task is identified by its index in <c>tasks</c>. A refused task stays pending, with a reason for the user.
+/// </summary>
 internal sealed class SchedulingRun(
     StateSnapshot state, RunNetworks networks, NodePools pools, DateTimeOffset now, ulong seed)
 {
@@ -26,6 +29,7 @@ internal sealed class SchedulingRun(
 
     public VolumeLocator Volumes => field ??= new(state, now);
 
+    /// <summary>The reservations and host ports of stopped tasks, kept for their replacements.</summary>
     public RetainedResources Retained { get; } = RetainedResources.AddTo(pools.Table, state);
 
     public DateTimeOffset Now => now;
@@ -63,9 +67,10 @@ internal sealed class SchedulingRun(
         if (Retained.IsEmpty)
             return PlaceGroup(tasks, batch);
         var service = batch.Request.Service;
-        var due = tasks[batch.From..batch.To].Where(task => task.Restart is not null && Volumes.HoldOf(task) is null)
+        // Free the retained resources only for replacements that do not wait for a volume.
+        var ready = tasks[batch.From..batch.To].Where(task => task.Restart is not null && Volumes.HoldOf(task) is null)
             .Select(task => task.Id).ToHashSet();
-        Retained.LendTo(service, task => task.ServiceId == service ? due.Contains(task.Id) : due.Count > 0);
+        Retained.LendTo(service, task => task.ServiceId == service ? ready.Contains(task.Id) : ready.Count > 0);
         var wakes = PlaceGroup(tasks, batch);
         // Retained resources become free without the end of a task.
         return wakes.HasFlag(WakeEvents.TaskEnds) ? wakes | WakeEvents.TaskPlaced | WakeEvents.Volumes : wakes;
@@ -100,21 +105,24 @@ internal sealed class SchedulingRun(
         return WakeEvents.None;
     }
 
-    /// <summary>Tasks with data are placed first, so that the others are spread around them.</summary>
+    /// <summary>Tasks whose volumes tie them to a node go first, so that the others spread around them.</summary>
     private WakeEvents PlaceWithData(
         ServiceTask[] tasks, TaskGroup batch, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {
         if (Volumes.HasNewVolume(tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
             return WakeEvents.None;
         var wakes = WakeEvents.None;
-        var free = Enumerable.Range(batch.From, batch.To - batch.From).Where(at => !Decide(at)).ToList();
-        if (free.Count == 0)
+        var unplaced = new List<int>();
+        for (var at = batch.From; at < batch.To; at++)
+            if (!DecideByData(tasks, at, batch.Priority, group, needed, ref wakes))
+                unplaced.Add(at);
+        if (unplaced.Count == 0)
             return wakes;
         var placeNext = PlacementOf(group, batch);
         var (bound, refused) = (new List<int>(), new List<int>());
-        foreach (var at in free)
+        foreach (var at in unplaced)
             if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
-                bound.Add(at); // an earlier task of this loop has bound the volume that they share
+                bound.Add(at); // a task placed in this loop has tied their shared volume to its node
             else if (refused.Count == 0 && IsPossible(group) && placeNext() is { } node)
                 Record(tasks, at, node, group, needed);
             else
@@ -125,13 +133,13 @@ internal sealed class SchedulingRun(
             wakes |= reason.Wakes | WakeEvents.Volumes;
             Block(tasks, [.. refused], batch.Priority, group, reason.Text);
         }
-        bound.ForEach(at => Decide(at));
+        foreach (var at in bound)
+            DecideByData(tasks, at, batch.Priority, group, needed, ref wakes);
         return wakes;
-
-        bool Decide(int at) => DecideByData(tasks, at, batch.Priority, group, needed, ref wakes);
     }
 
-    /// <summary>Places the task on a node that has its data, or keeps it pending for such a node.</summary>
+    /// <summary>Places the task on a node that has its volumes. If none accepts it, the task waits for a required node,
+    /// but for a merely preferred node only if that will be free soon.</summary>
     /// <returns>false if the task may go to any node</returns>
     private bool DecideByData(
         ServiceTask[] tasks, int at, Priority priority, GroupNodes group, IReadOnlySet<ServiceId>? needed,
@@ -163,7 +171,7 @@ internal sealed class SchedulingRun(
         return _nodes[at] is not null || _refused.ContainsKey(at);
     }
 
-    /// <summary>The node passes all filters. A task that may return to its volume's node skips two of them.</summary>
+    /// <summary>The node passes all filters, except those waived so that a task can restart next to its data.</summary>
     private bool Accepts(Candidate node, ServiceTask task, GroupNodes group) =>
         NodeFilters.All.FirstRefusal(group, node) is not { } refusal
         || (IsWaivedOnReturn(refusal) && VolumeDrains.MayReturn(state, node.Node, task)
@@ -171,7 +179,7 @@ internal sealed class SchedulingRun(
 
     private static bool IsWaivedOnReturn(NodeFilter filter) => filter.Name is "ready" or "disk";
 
-    /// <summary>The slot's last node has only missed a heartbeat, or only the predecessor blocks it.</summary>
+    /// <summary>The slot's last node has only missed a heartbeat, or is blocked only by the slot's old task.</summary>
     private bool IsFreeSoon(Candidate node, ServiceTask task, GroupNodes group)
     {
         if (Volumes.LastRunOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
@@ -182,6 +190,7 @@ internal sealed class SchedulingRun(
             && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst;
     }
 
+    /// <summary>The stack gained a service within <see cref="StackDelay"/>, so more may follow.</summary>
     private bool WaitsForStack(ServiceSpec spec)
     {
         // The creation time comes from another manager's clock, which may be far ahead.
@@ -198,7 +207,7 @@ internal sealed class SchedulingRun(
         var wakes = WakeEvents.None;
         for (var next = batch.From; next < batch.To; next++)
         {
-            if (Volumes.HoldOf(tasks[next]) is { } held)
+            if (Volumes.HoldOf(tasks[next]) is { } held) // waits for a backup, restore, move or node report
             {
                 wakes |= WakeEvents.Volumes;
                 _refused.Add(next, held.Refusal(group, _table).Text);
@@ -240,7 +249,6 @@ internal sealed class SchedulingRun(
         _colocation.Placed.Add(tasks[at], node.Index);
     }
 
-    /// <summary>Checks the cluster-scoped filters, which give the same result for any node.</summary>
     private bool IsPossible(GroupNodes group) =>
         _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
 
@@ -300,10 +308,8 @@ internal sealed class SchedulingRun(
         return group;
     }
 
-    /// <summary>
-    /// The node of the task that this one replaces in a move or an update. If that task counted for the spread, an
-    /// update could leave all replicas on one node.
-    /// </summary>
+    /// <summary>The node of the task that this one replaces in a move or an update. Spreading ignores that task, or an
+    /// update could leave all replicas on one node.</summary>
     private NodeId? NodeOfOutgoing(ServiceTask task)
     {
         var old = task.Restart is { } restart ? state.Task(restart.Replaces) : null;

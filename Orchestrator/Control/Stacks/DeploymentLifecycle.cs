@@ -6,9 +6,10 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// The state machine of a stack's <see cref="Deployment"/>: Running, then Pruning and Succeeded, or Failed, or
-/// Superseded by a newer one. An external revision records changes by other commands. A revision is open while a client
-/// is still sending its changes, and closed afterwards. Pure.
+/// The state machine of a <see cref="Deployment"/>: one deploy or rollback of a stack, stored in a revision as in Helm.
+/// It is Running until its services are ready, then Pruning (deleting dropped objects), then Succeeded. It may instead
+/// end as Failed, or as Superseded by a newer one. An external revision records changes by other commands, such as
+/// <c>service update</c>. A revision is open while a client is still sending its changes, and then closed. Pure.
 /// </summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 public static class DeploymentLifecycle
@@ -62,7 +63,7 @@ public static class DeploymentLifecycle
         return [.. history.Store(next)];
     }
 
-    /// <summary>The state with <see cref="SyncHistory"/> applied. The leader records other commands later.</summary>
+    /// <summary>A preview of the state after <see cref="SyncHistory"/>, since the leader records with a lag.</summary>
     public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack)
     {
         var state = context.State;
@@ -121,6 +122,7 @@ public static class DeploymentLifecycle
         if (deployment.State == DeploymentState.Pruning)
             return new(Pruning.Next(context, revision), null);
         var status = DeploymentProgress.Of(context, revision);
+        // Another command changed or removed a service. Once a revision records that, it supersedes this one.
         if (status.Stage == RolloutStage.Replaced && history.Newest != revision && !history.HasExternalChanges)
             return Updated(Superseded(revision, history.Newest!.Number));
         var next = ApplyStatus(revision, status);
@@ -207,7 +209,7 @@ public static class DeploymentLifecycle
     private static List<StackRevision> WithCurrentState(ReconcileContext context, StackRevisions history)
     {
         var next = history.WithCurrentState(context.Now);
-        if (next is not [.., { Meta.Version: 0, IsExternal: true } current])
+        if (next is not [.., { Meta.Version: 0, IsExternal: true } current]) // version 0: not stored yet
             return next;
         next.RemoveAt(next.Count - 1);
         var last = next.LastOrDefault();
@@ -220,6 +222,7 @@ public static class DeploymentLifecycle
         return [.. next, Tracked(current with { HasFailed = false }, next, context.Now)];
     }
 
+    /// <summary>Every service that the last deployment waits for still has the same version.</summary>
     private static bool Extends(StackRevision current, StackRevision last) => last.Services
         .Where(old => last.Deployment!.Services.Contains(old.Spec.Name)).All(old => current.Services.Any(
             now => now.Spec.Name == old.Spec.Name && TemplateIdentity.AreSameVersion(old.Spec, now.Spec)));

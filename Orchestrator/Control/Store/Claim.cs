@@ -37,7 +37,7 @@ public static class Claim
     /// <inheritdoc cref="OnSource"/>
     public static string OnAwaited(string ns, string nameOrId) => $"awaited/{ns}/{nameOrId.ToLowerInvariant()}/";
 
-    /// <summary>The prefix for the services with a role probe on this network.</summary>
+    /// <summary>The prefix for the services on this network that probe which of their tasks is the primary.</summary>
     public static string OnPrimaries(NetworkId network) => $"primary/{network.Value}/";
 
     /// <summary>Maps the digest of a certificate or token to its user.</summary>
@@ -144,7 +144,7 @@ public static class Claim
     }
 }
 
-/// <summary>The claims of the next snapshot.</summary>
+/// <summary>The index of claims, copied on write while a transaction is applied.</summary>
 internal sealed class ClaimTable(SortedMap<string> claims)
 {
     private SortedMapBuilder<string>? _claims;

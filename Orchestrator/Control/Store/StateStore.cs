@@ -6,10 +6,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// The replicated state machine. The Raft apply loop is the only writer; all other code reads <see cref="Current"/>
-/// or follows <see cref="WatchAsync"/>.
-/// </summary>
+/// <summary>The replicated state machine. Only the Raft apply loop writes; all other code reads or watches.</summary>
 public sealed class StateStore : IStateMachine
 {
     private readonly ChangeHistory _history = new();

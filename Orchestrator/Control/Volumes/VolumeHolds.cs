@@ -3,13 +3,14 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <param name="Changes">to be committed together with the draft's changes</param>
-/// <param name="Waiting">why the tasks may not stop yet, in which case the draft is unchanged</param>
+/// <param name="Changes">to be committed together with the changes in the <see cref="VolumeDraft"/></param>
+/// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed</param>
 internal sealed record HoldStop(ImmutableArray<Change> Changes, string? Waiting);
 
 /// <summary>
-/// A <see cref="VolumeHold"/> reserves a copy (a volume on one node) for a backup, restore or move. Every placement
-/// updates the copy's row, so a concurrent placement and hold cannot both be committed. Pure.
+/// Locks volumes for a backup, restore or move. The lock is a <see cref="VolumeHold"/> on a copy: one node's instance
+/// of a named volume, like a local PersistentVolume. Placing a task also updates the copy's row, so a concurrent
+/// placement and hold conflict. A hold stops a task by evicting or suspending it (it keeps its containers). Pure.
 /// </summary>
 public static class VolumeHolds
 {
@@ -26,8 +27,8 @@ public static class VolumeHolds
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
         copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
 
-    /// <summary>Stopping such a task would leave its database partly restored.</summary>
-    /// <returns>the copy into which the task, or a task that shares with it, loads a dump; otherwise null</returns>
+    /// <summary>The copy into which the task, or one that shares its network or volumes, loads a database dump; null if
+    /// none. Stopping the task would leave the database partly restored.</summary>
     public static Volume? RestoredBy(StateSnapshot state, ServiceTask task)
     {
         if (state.Volumes.IsEmpty || task.NodeId is not { } node)
@@ -53,10 +54,8 @@ public static class VolumeHolds
             draft.Put(copy with { Hold = hold with { StopsTasks = false } });
     }
 
-    /// <summary>
-    /// Holds the copies and stops their users, if the <see cref="AvailabilityGate"/> admits that. The stop does not
-    /// count as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.
-    /// </summary>
+    /// <summary>Holds the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
+    /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
     internal static HoldStop Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
         StopCause cause, DateTimeOffset now)
     {
@@ -81,7 +80,6 @@ public static class VolumeHolds
         copy.Hold is { StopsTasks: true, IsBroken: false }
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
 
-    /// <summary>The task was evicted by a hold.</summary>
     public static bool HasStopped(ServiceTask task) =>
         task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeSwitch;
 

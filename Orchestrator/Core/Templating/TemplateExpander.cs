@@ -59,10 +59,8 @@ public static class TemplateExpander
             ? new TemplateEvaluator<object>(new TaskTemplateData(context)).Render(Parse(text, isFile))
             : text;
 
-    /// <summary>
-    /// Expands environment values, the hostname, and each mount's source, target, volume labels and driver option
-    /// values. No other field supports templates.
-    /// </summary>
+    /// <summary>Expands only environment values, the hostname, and each mount's source, target, volume labels and
+    /// driver option values.</summary>
     /// <exception cref="TemplateException">the message names the setting that failed</exception>
     public static ContainerSpec Expand(ContainerSpec spec, TemplateContext context) =>
         ContainerTemplates.Map(spec, text => Expand(text, context));

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Streams;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Opens streams to nodes for the API.</summary>
 internal sealed class NodeStreams(StreamBroker broker) : INodeStreams
 {
     public Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct) =>

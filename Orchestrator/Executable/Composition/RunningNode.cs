@@ -54,7 +54,7 @@ internal sealed class RunningNode : IAsyncDisposable
     /// <summary>Null while this node is a worker.</summary>
     public RunningManager? Manager => _manager;
 
-    /// <summary>The <c>ip:port</c> of the managers that the agent knows.</summary>
+    /// <summary>Each as <c>ip:port</c>.</summary>
     public ImmutableArray<string> KnownManagers => Agent.Managers;
 
     public RoleStep NextRoleStep() => new RoleDecision(
@@ -63,7 +63,6 @@ internal sealed class RunningNode : IAsyncDisposable
         HasLostData = Manager is { Replica.Node.Status.LostData.Length: > 0 },
     }.Next();
 
-    /// <summary>The node description that the runtime last reported.</summary>
     public NodeDescription Description => Agent.Description;
 
     public FirewallNeeds OverlayNeeds => _network.ReadFirewallNeeds();
@@ -84,7 +83,7 @@ internal sealed class RunningNode : IAsyncDisposable
     {
         var network = NetworkOf(node.State, context);
         var runtime = RuntimeFactory.Create(node.State.Runtime, new ClusterId(node.State.ClusterId), context, network);
-        RunningNode? membership = null;
+        RunningNode? membership = null; // the agent's callbacks capture it before it can be created
         var options = new AgentOptions
         {
             DataDirectory = DataPaths.Create(context.Paths.Agent),

@@ -4,9 +4,8 @@ using Microsoft.AspNetCore.Connections;
 namespace Orchestrator.Executable.DaemonHost;
 
 /// <summary>
-/// Kestrel's buffers. With its own blocks of 4 KiB, a relayed gigabyte costs 250,000 system calls on each hop. Only a
-/// limited number of large blocks is in use at a time, because thousands of sessions may each need several for a few
-/// bytes.
+/// Kestrel's buffers. With its own 4 KiB blocks, a relayed gigabyte costs 250,000 system calls on each hop. The number
+/// of large blocks in use is limited, because thousands of sessions may each need several for a few bytes.
 /// </summary>
 internal sealed class LargeBlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {

@@ -6,7 +6,6 @@ using Orchestrator.Executable.DaemonHost;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary><c>swarmnet daemon</c>: parses the flags and starts the daemon.</summary>
 internal static class DaemonCommand
 {
     public static Command Create()

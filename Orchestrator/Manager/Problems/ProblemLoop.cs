@@ -6,11 +6,11 @@ using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Runs on the leader, and stores the problems whose events are due.</summary>
+/// <summary>On the leader: detects cluster problems, and stores those that persist, which emits their events.</summary>
 internal sealed class ProblemLoop(
     StateStore store, IProposer proposer, IManagerGroup group, TimeProvider time, ILogger logger)
 {
-    /// <summary>A step first pauses this many times as long as the last one took, which limits CPU use.</summary>
+    /// <summary>Limits CPU use: a check first pauses for this multiple of the previous check's duration.</summary>
     private const int PauseFactor = 30;
 
     private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(2);

@@ -9,10 +9,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>
-/// Requests to one endpoint of etcd or Consul. Requests are rare, so each has its own connection, and rotated
-/// certificates apply at once.
-/// </summary>
+/// <summary>Calls etcd or Consul. Calls are rare, so each reconnects, and rotated certificates apply at once.</summary>
 internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
 {
     private const int MaxResponseBytes = 4 * 1024 * 1024;

@@ -180,7 +180,6 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
 
 internal sealed record EngineEvents
 {
-    /// <summary>The description has changed.</summary>
     public required Action Changed { get; init; }
 
     /// <summary>The runtime responds again after an outage.</summary>

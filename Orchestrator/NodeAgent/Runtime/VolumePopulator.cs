@@ -6,14 +6,14 @@ using Orchestrator.Core.Primitives.Archives;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Populates a volume with the project files that a client has uploaded, but only while it holds nothing except an
-/// earlier upload. Files are never merged with data: a database does not survive a foreign file beside its own.
+/// Syncs project files that a client has uploaded into a volume, but only while it holds nothing except an earlier
+/// upload. Files are never merged with data: a database does not survive a foreign file beside its own.
 /// </summary>
 /// <param name="directory">the volume's data directory</param>
 /// <param name="entries">ordered so that each follows its folder</param>
 internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntry> entries)
 {
-    /// <summary>The file that lists the digest of the last upload, then the fingerprints of its entries.</summary>
+    /// <summary>The manifest file in the volume: the last upload's digest, then a fingerprint for each entry.</summary>
     private const string RecordName = UploadNames.Record;
 
     /// <summary>Replaces the digest while entries of two uploads may be present.</summary>
@@ -27,8 +27,8 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
     /// <summary>Entries that containers mount by subpath. Writes to a replaced or deleted one would be lost.</summary>
     public IReadOnlyCollection<string> Mounted { get; init; } = [];
 
-    /// <summary>Completes an interrupted call. Other tasks may use the volume meanwhile.</summary>
-    /// <returns>false if the volume has data, or a task writes to a changed file or mounts a dropped entry</returns>
+    /// <summary>Safe to repeat after an interruption, and while other tasks use the volume.</summary>
+    /// <returns>false if the volume has data, or a task writes to an outdated file or mounts a removed entry</returns>
     public bool Apply(uint user, uint group)
     {
         var record = ReadRecord();
@@ -37,7 +37,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         if (FindUploaded(record) is not { } present)
             return false;
         var writer = new BundleWriter(directory, user, group);
-        // A running task may have an unchanged file open.
+        // Rewrite only the entries that differ: a running task may have an unchanged file open.
         var outdated = present.ExceptBy(entries.Select(VersionOf), VersionOf).ToList();
         if (!outdated.TrueForAll(entry => entry.Kind == BundleKind.Folder || writer.IsUntouched(entry)))
             return false;

@@ -11,7 +11,8 @@ internal static class IdleProgram
 {
     private const string Target = "/.swarmnet-idle";
 
-    /// <param name="mounted">the container's read-only uploads</param>
+    /// <summary>Makes the container run the pause program, which is added to the files mounted into it.</summary>
+    /// <param name="mounted">the client's uploaded files that the container mounts read-only; null if none</param>
     public static (ContainerSpec Container, TaskFolder? Mounted) Install(
         TaskId task, ContainerSpec container, TaskFolder? mounted, NodeDescription node, TaskFileStore files)
     {

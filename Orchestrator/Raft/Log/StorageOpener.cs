@@ -5,7 +5,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Opens or creates a member's directory.</summary>
+/// <summary>Creates a Raft member's data directory, or recovers its snapshot, log and hard state from it.</summary>
 internal sealed class StorageOpener
 {
     private readonly RaftStorageOptions _options;
@@ -68,10 +68,10 @@ internal sealed class StorageOpener
         var log = DurableLog.Open(env, snapshot.Start, entries.Add);
         if (!isCurrentFormat)
             _memberFile.Save(member); // before snapshots are rewritten, so that all have the same member ID
-        snapshots.Upgrade(member.Initial);
+        snapshots.Upgrade(member.Initial); // from the unencrypted format 1
         snapshots.QuarantineDamaged(snapshot.Damaged);
-        snapshots.DropKeyless();
-        snapshots.DropOtherGroups(member.Initial);
+        snapshots.DropKeyless(); // older snapshots whose encryption key is gone
+        snapshots.DropOtherGroups(member.Initial); // left by a forced recovery
         var context = new StorageContext
         {
             Env = env,

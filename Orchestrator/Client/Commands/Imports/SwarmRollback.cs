@@ -4,17 +4,17 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Carries out a <see cref="SwarmRollbackPlan"/>, the rollback to Swarm. A claim marks this command as the only one
-/// that may change a Swarm service.
+/// Undoes an import: removes the services from swarmnet, starts them in Docker Swarm pinned to the nodes with their
+/// data, then restores their specs. Each Swarm service is first claimed: a label locks out other import commands.
 /// </summary>
 internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbackPlan plan)
 {
     public Task RunAsync(CancellationToken ct) => import.GuardAsync(plan.Units, async () =>
     {
-        // Store the record first: the service ids and the nodes of bind mounts are lost with swarmnet's services.
+        // Save the service ids and bind mount nodes in that label first: they are lost with swarmnet's services.
         foreach (var step in plan.Services)
             await import.Old.ClaimAsync(step.Old, step.Record.Store, ct);
-        // A cutover may have created a service since the plan was made. From now on, it cannot.
+        // A concurrent import may have created a service since the plan was made. The claims now prevent that.
         var services = await import.Run.Api.ListServicesAsync(null, withStatus: false, ct);
         if (plan.Unplanned(services) is { } added)
             throw new CliException(
@@ -47,10 +47,8 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
             .Constrain(spec, step.Constraints(old.Nodes), replicas, step.PerNode),
         ct);
 
-    /// <summary>
-    /// Swarm's constraints cannot name a slot. So the service grows by one replica at a time, while the other nodes
-    /// with its data are paused.
-    /// </summary>
+    /// <summary>Starts a service whose replicas (slots) have their own data. Swarm's constraints cannot name a slot, so
+    /// the service grows by one replica at a time, while the other nodes with its data are paused.</summary>
     private async Task StartSlotsAsync(RollbackStep step, CancellationToken ct)
     {
         var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning && step.MisplacedSlot(old) is null;
@@ -90,7 +88,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
             .Any(task => task.Slot == slot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" });
     }
 
-    /// <summary>Swarm keeps a task whose node still meets the constraints, so this restarts nothing.</summary>
+    /// <summary>Unpins each service once it runs. Its nodes still meet the constraints, so nothing restarts.</summary>
     private Task RestoreAsync(CancellationToken ct)
     {
         var pending = plan.Services.ToList();

@@ -7,8 +7,9 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// Finds the Secrets, ConfigMaps and PersistentVolumeClaims of a namespace that manifests can refer to. A file is a
-/// swarmnet secret or config. One named <c>NAME.KEY</c> holds one key of its owner, the Secret or ConfigMap. Pure.
+/// Finds the Secrets, ConfigMaps and PersistentVolumeClaims of a namespace that manifests can refer to. Key KEY of a
+/// Secret or ConfigMap (the owner) is stored as the swarmnet secret or config (a file) named <c>NAME.KEY</c>. An object
+/// is applied if <c>swarmnet apply</c> created it. Its origin is its <c>Kind/name</c>. Pure.
 /// </summary>
 internal static class ExistingObjects
 {
@@ -44,7 +45,7 @@ internal static class ExistingObjects
     private static ExistingObject WithKeys(ExistingObject owner, ImmutableArray<string> files, StoredObject? stored)
     {
         string[] keys = [.. files.Where(name => name.Contains('.')).Select(name => name[(name.IndexOf('.') + 1)..])];
-        if (keys.Length < files.Length && stored is not null)
+        if (keys.Length < files.Length && stored is not null) // some names have no key: consult the stored manifest
             keys = [.. keys.Union(KeysOf(stored))];
         return owner with { Files = files, Keys = [.. keys] };
     }

@@ -11,7 +11,7 @@ internal sealed record KubeWorkload(ServiceDto Service)
     /// <summary>The name in the manifest, which several stacks may share.</summary>
     public string? Alias => AliasOf(Service.Spec.Labels);
 
-    /// <summary>The manifest's name for an applied object; otherwise the unique name in the cluster.</summary>
+    /// <summary>The manifest's name if <c>swarmnet apply</c> created it; else its unique name in the cluster.</summary>
     public static string ShownName(string? name, IReadOnlyDictionary<string, string>? labels) =>
         (StackNames.Of(labels) == StackNames.Applied ? AliasOf(labels) : null) ?? name ?? "";
 

@@ -4,16 +4,16 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Pins the images of init containers and sidecars by the rules of <see cref="ImagePinning"/>.</summary>
+/// <summary>Pins the image tags of init containers and sidecars to digests, like <see cref="ImagePinning"/>.</summary>
 internal static class PodImages
 {
-    /// <returns>by container name</returns>
+    /// <returns>the images, by container name</returns>
     public static IReadOnlyDictionary<string, string?> Of(ServiceSpecDto? spec) =>
         (spec?.PodContainers() ?? []).ToDictionary(item => item.Name!, item => item.ContainerSpec?.Image);
 
     /// <param name="before">from <see cref="Of"/>, before the spec was changed</param>
     /// <param name="auth">used only for the images of its own registry</param>
-    /// <returns>the credentials to store: these, or else those of the first other image that has some</returns>
+    /// <returns>the credentials to store: auth, or if that holds none, the first found for a pod container</returns>
     public static async Task<string?> PinAsync(
         Invocation run, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
         CancellationToken ct)
@@ -62,10 +62,8 @@ internal static class PodImages
         return auth;
     }
 
-    /// <summary>
-    /// A spec for this container alone. It shares the container's spec, so that pinning the image changes the pod. It
-    /// has no placement, so the main image still sets the platforms.
-    /// </summary>
+    /// <summary>Wraps the container's spec, without copying it, so that pinning the result changes the pod. The result
+    /// has no placement, so the main image still sets the platforms.</summary>
     public static ServiceSpecDto AsService(PodContainerDto container) =>
         new() { Labels = container.Options, TaskTemplate = new() { ContainerSpec = container.ContainerSpec } };
 

@@ -3,18 +3,17 @@ using System.Numerics;
 namespace Orchestrator.Control.Scheduling.Loads;
 
 /// <summary>What one task of a service is expected to use.</summary>
-/// <param name="Size">
-/// <paramref name="Expected"/> in powers of two. Nodes are ranked for it, so that similar services share a pool.
-/// </param>
+/// <param name="Size">the same, rounded to powers of two, so that similar services share a cached node ranking</param>
 internal sealed record TaskDemand(LoadVector Expected, LoadVector Size, bool IsMeasured)
 {
-    /// <summary>Identifies <see cref="Size"/>.</summary>
+    /// <summary>A cache key for <see cref="Size"/>: its four exponents, one byte each.</summary>
     public int Class => (Bits(Size.Cpu) << 24) | (Bits(Size.Memory) << 16) | (Bits(Size.In) << 8) | Bits(Size.Out);
 
     private static int Bits(long value) => 64 - BitOperations.LeadingZeroCount((ulong)value);
 }
 
 /// <summary>Estimates the usage of tasks that have no samples of their own yet.</summary>
+/// <param name="typical">the measured usage of one task, by service</param>
 /// <param name="smallest">the lowest capacity of any node, for each resource</param>
 internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typical, LoadVector smallest)
 {

@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>A task that holds resources on a node.</summary>
-/// <param name="Level">the highest priority among the task and the tasks that would stop with it</param>
+/// <summary>A task that holds resources on a node, and so is a possible victim of preemption.</summary>
+/// <param name="Level">the highest priority of the task and of the tasks that share its network or volumes</param>
 internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
 {
     /// <summary>How long the scheduler waits for a stopping task beyond its grace period.</summary>

@@ -2,7 +2,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Sharing;
 
-/// <summary>Finds the tasks whose network or volumes are used by other tasks, called their sharers.</summary>
+/// <summary>
+/// Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A sharer is a task that
+/// uses the network or volumes of another task on its node, the source.
+/// </summary>
 public static class SharedTasks
 {
     internal static GroupDependencies Of(
@@ -27,10 +30,11 @@ public static class SharedTasks
             };
         }
 
+        // Per source task, so that the sharers spread evenly over the sources.
         int MaxSharers(Service source)
         {
             var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
-            var sharers = Math.Max(replicas, (ulong)own.Length + 1); // explain simulates one extra task
+            var sharers = Math.Max(replicas, (ulong)own.Length + 1); // the explain command simulates an extra task
             return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }

@@ -16,10 +16,8 @@ public static class Draining
             ? time
             : null;
 
-    /// <summary>
-    /// Identifies the request to move the node's volumes; null unless the node is drained with them. Each new value
-    /// retries the volumes that could not be moved.
-    /// </summary>
+    /// <summary>Identifies the request to move the node's volumes; null unless the node is drained with them. Each new
+    /// value retries the volumes that could not be moved.</summary>
     public static string? MoveRequestOf(Node node) => node.Spec.Availability == Availability.Drain
         && node.Spec.Labels.GetValueOrDefault(LabelNames.MoveVolumes) is { Length: > 0 } request and not "false"
             ? request

@@ -62,7 +62,7 @@ internal sealed class ContainerPlanner(
         };
     }
 
-    /// <summary>Stores a planned container, unless another was placed since that state.</summary>
+    /// <summary>Stores a planned container. The shared sequence row makes concurrent placements conflict.</summary>
     public static Change[] Reserve(StateSnapshot state, StandaloneContainer planned) =>
     [
         Change.Create(planned),
@@ -163,24 +163,33 @@ internal sealed class ContainerPlanner(
         StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
     {
         var nodes = NodesWithVolume(state, name);
-        // A copy is the volume on one node. Copies that a restore, move or reset has replaced do not count.
+        // The cluster tracks each node's copy of a volume. Ignore copies that a restore, move or reset has replaced.
         var current = CurrentCopies.Of(state, name);
         if (current.Length > 0)
         {
             nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Refusal.Length > 0);
             nodes.UnionWith(current.Select(copy => copy.NodeId));
         }
-        // First the data of the container being replaced, then the name's only (bound) copy, then any node with one.
+        // Prefer the data of the container being replaced.
         if (predecessor is not null && nodes.Contains(predecessor.NodeId)
             && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
-            nodes = [predecessor.NodeId];
-        else if (current is [{ IsBound: true } bound]
+            return OnVolumeNodes(state, name, [predecessor.NodeId], others);
+        // Then the copy that all tasks use, like a bound local PersistentVolume, unless the request excludes its node.
+        // If that node was removed, the copy counts only while no other node has the volume.
+        if (current is [{ IsBound: true } bound]
             && (state.Node(bound.NodeId) is { } owner ? IsEligible(owner, others) : nodes.Count == 1))
         {
             var isUp = state.Node(bound.NodeId) is { IsDown: false };
             var advice = isUp ? "" : $" ({VolumeAdvice.Lost(EngineNames.Arguments(name))})";
             return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}{advice}");
         }
+        return OnVolumeNodes(state, name, nodes, others);
+    }
+
+    /// <summary>Requires one of the nodes. Refuses to guess between eligible nodes with separate data.</summary>
+    private Requirement? OnVolumeNodes(
+        StateSnapshot state, string name, HashSet<NodeId> nodes, List<Requirement> others)
+    {
         Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
         if (holders.Length == 0)
         {

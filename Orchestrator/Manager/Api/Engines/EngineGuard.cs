@@ -8,8 +8,8 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Engines;
 
 /// <summary>
-/// Checks Docker requests for one engine against the cluster's state, because the engine knows only its containers.
-/// A pin is a container that never runs and protects an image from pruning.
+/// Keeps Docker API requests from deleting volumes and images that the cluster needs, which one engine cannot know.
+/// A pin is a placeholder container: it never runs, but keeps <c>docker image prune</c> from removing its image.
 /// </summary>
 internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 {
@@ -25,6 +25,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     public async Task<UsedImageIndex> KeptImagesAsync(CancellationToken ct) =>
         new((await ReadAsync(new() { RemovesImages = true }, ct)).Images);
 
+    /// <summary>Maps each volume name to the engine volume with its current data, or to why it is unusable.</summary>
     public async Task<ImmutableArray<ResolvedVolume>> ResolveAsync(IEnumerable<string> names, CancellationToken ct) =>
         (await ReadAsync(new() { MountedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
         .Mounts;
@@ -77,7 +78,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         var use = context.Manager is { } manager
             ? await ReadStateAsync(manager, request, ct)
             : await context.Node.ReadEngineUseAsync(request, ct);
-        // Managers of version 0.3 and earlier cannot respond either.
+        // Null: no manager responded. Those of version 0.3 and earlier do not know this request.
         if (use is null && request.Removes)
             throw ApiException.Unavailable("no image or named volume was deleted, because only the managers know what "
                 + "services need, and they are unreachable, locked or of an older version: try again later");

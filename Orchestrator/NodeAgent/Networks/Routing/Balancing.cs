@@ -2,13 +2,10 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Builds the load balancing expression that follows <c>dnat ip to</c> in a rule.</summary>
+/// <summary>Builds the nftables load balancing expression that follows <c>dnat ip to</c> in a rule.</summary>
 internal static class Balancing
 {
-    /// <summary>
-    /// Clients are hashed into this many buckets, each mapped to one task. Few enough to fit in a rule, and enough to
-    /// give tasks nearly equal shares.
-    /// </summary>
+    /// <summary>Hash buckets for clients, one task each: few enough for a rule, enough for near-equal shares.</summary>
     private const int Buckets = 512;
     private const int LargeBuckets = 8192;
     private const int LargeServiceTasks = 64;
@@ -17,9 +14,7 @@ internal static class Balancing
     private const string Seed = "0x736e";
 
     /// <param name="targets">addresses, each with its port when there is one; at least one</param>
-    /// <param name="node">
-    /// seeds the starting target; otherwise a few connections through many nodes would all go to the first task
-    /// </param>
+    /// <param name="node">picks the first target, or every node would send its first connection to one task</param>
     internal static string RoundRobin(IReadOnlyList<string> targets, string node)
     {
         if (targets.Count == 1)
@@ -50,7 +45,7 @@ internal static class Balancing
         }
     }
 
-    /// <summary>A single address with its port can be written with a dot only as the value of a map.</summary>
+    /// <summary>Wraps one target in a map, because nftables accepts <c>address . port</c> only as a value.</summary>
     internal static string OnlyEndpoint(string target) => $"numgen inc mod 1 map {{ 0 : {target} }}";
 
     /// <summary>A condition, with a trailing space, that matches a fraction of the connections or clients.</summary>

@@ -2,10 +2,7 @@ using System.Buffers;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Assembles one stream's messages into lines. A line has the timestamp of its first message. Lines longer than
-/// 64 KiB are split.
-/// </summary>
+/// <summary>Joins a stream's messages into lines, split at 64 KiB. Each has its first message's timestamp.</summary>
 internal sealed class LineAssembler(TaskId task)
 {
     public const int MaxLineBytes = 64 * 1024;

@@ -6,10 +6,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <param name="hasEnded">checked before the final read, so that no output written before the exit is missed</param>
 internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEnded, TimeProvider time)
 {
-    /// <summary>
-    /// Following a log uses polling, at one system call per poll. With inotify, each follower would use one of the
-    /// 128 instances allowed per user.
-    /// </summary>
+    /// <summary>A follower polls, at one system call each time: inotify allows only 128 instances per user.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private static readonly byte[] GapText = [.. "lines are missing: the log was rotated before they were read\n"u8];
@@ -37,13 +34,17 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
         }
     }
 
-    /// <summary>Counts the matching lines with a filter that selects none.</summary>
+    /// <summary>Counts the matching lines, to find where the tail begins.</summary>
     /// <remarks>Logs are bounded, so reading twice is cheap. A buffer would let clients control memory use.</remarks>
     private async Task<long> CountAsync(LogOptions options, CancellationToken ct)
     {
         await using var cursor = new LogCursor(directory);
         var count = 0L;
-        var lines = new LineFilter(first => Matches(first, options) && ++count < 0);
+        var lines = new LineFilter(first =>
+        {
+            count += Matches(first, options) ? 1 : 0;
+            return false;
+        });
         while (await cursor.NextAsync(ct) is { } bytes)
             if (ProcessLogLine.Parse(default, bytes.Span) is { } part)
                 lines.Apply(part);
@@ -103,7 +104,6 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
                 _begin += length + 1;
                 return line;
             }
-
             if (await FillAsync(ct))
                 continue;
 

@@ -8,7 +8,8 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>
 /// The attempts of one request: chooses their tasks, builds their messages for YARP, and withholds a failed response
-/// if another task is to be tried. The instance is reused with its <see cref="Exchange"/>.
+/// if another task is to be tried. A task is ejected while its circuit breaker is open, as in Envoy. The instance is
+/// reused with its <see cref="Exchange"/>, the state of the request.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Kestrel owns the stream that the body wraps.")]
 internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : HttpTransformer
@@ -18,7 +19,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>How long a response of unknown length, possibly a normal page, may continue in an outage.</summary>
+    /// <summary>How long an unsized response, possibly a normal page, may go on after <see cref="_outage"/>.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
     private CancellationToken _outage; // cancelled when the service's last task is about to stop, with requests queued
@@ -128,13 +129,14 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <returns>the task for a retry, or null if there must be none</returns>
     public Backend? ChooseRetry(bool wasSent, int status)
     {
-        // A proxy inside a task reports a crash with the same statuses. An ejected task was failing before.
+        // 502 and 504 suggest a crash, even from a proxy inside the task, unless the task was already ejected.
         if (wasSent && !_isTrial && status is StatusCodes.Status502BadGateway or StatusCodes.Status504GatewayTimeout)
             SuspectedCrashes++;
 
-        // One error must not move a sticky session, which another task does not have.
         var upstream = exchange.Upstream!;
+        // A request that seems to crash tasks is retried only once, and only if a healthy task would remain.
         var isExhausted = exchange.Attempts > upstream.Service.Http.Policy.Retries || SuspectedCrashes > 1;
+        // One error must not move a sticky session, which another task does not have.
         var cannotResend = HasReadBody || (wasSent && (!IsRepeatable || _isSticky));
         if (isExhausted || cannotResend)
             return null;
@@ -144,7 +146,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         if (next is null || (SuspectedCrashes > 0 && !pool.HasSpare(next, query)))
             return null;
 
-        // A failed connection has put no load on a task, so its retry is not charged.
+        // A failed connection has put no load on a task, so its retry does not use the retry budget.
         return !wasSent || upstream.Budget.TryRetry() ? next : null;
     }
 
@@ -181,7 +183,6 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         MergeEqualLengths(proxyResponse.Content.Headers);
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
         var response = httpContext.Response;
-
         var mayHaveBody = status is not (StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent);
         AdjustHeaders(proxyResponse, response, mayHaveBody);
         var page = exchange.Route?.Rules.Pages?.ForTask(status, httpContext.Request);
