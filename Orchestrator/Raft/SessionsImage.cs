@@ -3,16 +3,18 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>The serialized form of <see cref="ClientSessions"/>.</summary>
+/// <summary>The snapshot form of <see cref="ClientSessions"/>, which deduplicates retried commands.</summary>
 [MessagePackObject]
 public sealed record SessionsImage
 {
+    /// <summary>The highest log index that an evicted client used.</summary>
     [Key(0)] public ulong ForgottenThrough { get; init; }
 
     /// <summary>Least recently used first.</summary>
     [Key(1)] public ImmutableArray<ClientImage> Clients { get; init; } = [];
 }
 
+/// <summary>One <see cref="ClientSession"/>. High and Low are the halves of its 128-bit client ID.</summary>
 [MessagePackObject]
 public sealed record ClientImage
 {
@@ -22,6 +24,7 @@ public sealed record ClientImage
 
     [Key(2)] public ulong LastUsed { get; init; }
 
+    /// <summary>Results below this sequence number were dropped.</summary>
     [Key(3)] public ulong Floor { get; init; }
 
     [Key(4)] public ImmutableArray<ResultImage> Results { get; init; } = [];

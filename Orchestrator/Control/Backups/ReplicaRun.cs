@@ -7,14 +7,15 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses which of a database's replicas runs a dump or restore command. The run locks no volume, as another replica
-/// can take over. The data identity (lineage) changes when the data starts over. Pure; one instance for each decision.
+/// Chooses the database replica that runs a backup's dump or restore command. No volume is locked, as another replica
+/// can take over. Each replica has its own volume (a copy). A lineage is an ID of data that changes when the data
+/// starts over: each copy has one, and snapshots get one that all replicas share. Pure; one instance per decision.
 /// </summary>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedReplicas = 3;
 
-    /// <summary>Bounds the size of a run.</summary>
+    /// <summary>Bounds the size of the stored <see cref="BackupRun"/>.</summary>
     private const int MaxRecordedCopies = 100;
 
     private readonly BackupReplica _replica = run.Replica!;
@@ -57,7 +58,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     {
         var copy = (run.IsRestore ? RestoreTarget() : Ready.FirstOrDefault() ?? throw NotReady(run.Volume)).Copy;
         var repository = run.Settings.Repository;
-        // Unlike the primary's node, the first replica's is found again when the runs were deleted.
+        // For a folder, prefer the first replica's node: unlike the primary's, it is found again without earlier runs.
         var host = repository.IsFolder && _replica.Failed.IsEmpty
             ? Copies.First(other => state.Node(other.NodeId) is { IsReady: true })
             : copy;
@@ -80,6 +81,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return run.IsRestore || Ready.Any(IsChosen) ? Copy! : throw NotReady(_replica.Volume);
     }
 
+    /// <summary>Retries a failed dump on another replica, or else accepts emptied data as a new lineage.</summary>
     /// <returns>the backup in the phase from which it is retried; null if the step's result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
@@ -89,7 +91,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         var retry = (run with { Warning = "" }).WithWarning($"member {_replica.Volume}: {result.Error}");
         // A small dump of any other replica may only show that this replica has not caught up.
         var isPrimaryEmptied = result.IsEmptied && Running.Any(replica => IsChosen(replica) && replica.IsPrimary);
-        if (!isPrimaryEmptied && _replica.Failed.Length + 1 < MaxTriedReplicas && !Ready.All(IsChosen))
+        var hasTriesLeft = _replica.Failed.Length + 1 < MaxTriedReplicas;
+        if (!isPrimaryEmptied && hasTriesLeft && !Ready.All(IsChosen))
             return retry with
             {
                 Phase = BackupPhase.Queued, NodeId = null,
@@ -120,6 +123,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             var lineage = last.IsRestore ? last.Lineage : earlier.Lineage;
             return Running.Any(replica => earlier.Copies.Contains(replica.Copy.Lineage)) ? lineage : null;
         }
+        // No earlier run recorded its replicas: continue the newest snapshot's lineage if a running replica is as old.
         return history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
             && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time)
                 ? SnapshotNames.LineageOf(newest)

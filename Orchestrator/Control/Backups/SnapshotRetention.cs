@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides which snapshots the retention removes. Partners are volumes saved together. Pure.</summary>
+/// <summary>Decides which snapshots expire. A volume's partners are the volumes backed up with it. Pure.</summary>
 /// <param name="rulesOf">by volume; null without a policy</param>
 internal sealed class SnapshotRetention(
     SnapshotHistory history, Func<string, BackupRetention?> rulesOf, DateTimeOffset now)
@@ -13,7 +13,7 @@ internal sealed class SnapshotRetention(
 
     private readonly Dictionary<string, HashSet<string>> _kept = new(StringComparer.Ordinal);
 
-    /// <summary>Oldest first. Snapshots taken together stay while the policy of any of them keeps its own.</summary>
+    /// <summary>Oldest first. Snapshots taken together are kept while any of their volumes keeps its one.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
         history.IsOwn(snapshot) && !KeptBy(volume).Contains(snapshot.Id)
         && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
@@ -39,6 +39,7 @@ internal sealed class SnapshotRetention(
     {
         if (rulesOf(partner) is null)
             return false;
+        // If the partner's snapshots could not be listed, assume that it is needed.
         return history.ListingOf(partner) is not { Result.Error: "" }
             || (history.Match(snapshot, partner) is { } match && KeptBy(partner).Contains(match.Id));
     }
@@ -49,12 +50,12 @@ internal sealed class SnapshotRetention(
             return kept;
         var rules = rulesOf(volume) ?? new BackupRetention();
         var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
-        // The good snapshots are counted separately, so that flawed ones cannot displace them.
+        // Snapshots that a restore would pick by default are counted separately, so that others cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
-        // Keep the newest snapshot of each other data identity (lineage), which may have gained real data.
+        // A reset gives a volume a new data ID (lineage). Each later lineage may hold real data: keep its newest.
         var undecided = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
-        // Without the snapshot that accepted the empty volume, later empty ones would count as data loss again.
+        // A backup of an emptied volume counts as data loss, unless an earlier snapshot has accepted the empty state.
         var acceptance = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =

@@ -4,7 +4,7 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A spec's parsed constraints.</summary>
+/// <summary>A spec's parsed placement constraints, including those in classic Swarm's syntax.</summary>
 /// <param name="Hard">null for an expression that does not parse</param>
 internal sealed record ParsedConstraints(ImmutableArray<Constraint?> Hard, ImmutableArray<Constraint> Soft)
 {

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Places a group's tasks on eligible nodes uniformly at random.</summary>
+/// <summary>Places tasks uniformly at random on the eligible nodes that violate the fewest soft constraints.</summary>
 internal sealed class RandomPlacement(GroupNodes group, CandidateTable table, ulong seed)
 {
     private List<Candidate> _tied = [];

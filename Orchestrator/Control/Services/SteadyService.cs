@@ -4,10 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// A fast path for the common case that a service needs no changes, as while its tasks start. It makes one pass over
-/// the tasks; a full reconciliation makes about ten.
-/// </summary>
+/// <summary>Fast path for a service that needs no changes: one pass over its tasks instead of about ten.</summary>
 internal static class SteadyService
 {
     /// <summary>

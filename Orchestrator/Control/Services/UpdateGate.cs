@@ -10,6 +10,7 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 public static class UpdateGate
 {
+    /// <summary>Also true for a service that its stack has dropped and that only serves its old HTTP routes.</summary>
     public static bool IsBlocked(StateSnapshot state, Service service) =>
         Awaited(state, service).Any() || AwaitedOneShot(state, service) is not null
         || service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
@@ -19,6 +20,7 @@ public static class UpdateGate
     {
         if (AwaitedOneShot(state, service) is { } reason)
             return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
+        // A failed job is reported before one that is still running.
         if (Awaited(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
             return WithBlockedStops(state, service);
         var name = awaited.Spec.Name;
@@ -29,7 +31,7 @@ public static class UpdateGate
         return paused with { State = UpdateState.Paused, HasFailed = true, Canary = 0 };
     }
 
-    /// <summary>The jobs that the service's update waits for.</summary>
+    /// <summary>The jobs that the update waits for. Only an update that changes the task template waits.</summary>
     public static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
             ? ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
@@ -37,7 +39,7 @@ public static class UpdateGate
                 .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
 
-    /// <summary>A one-shot is a service that runs to completion, such as a migration.</summary>
+    /// <summary>Describes the running task of an earlier deployment, such as a migration, that must end.</summary>
     private static string? AwaitedOneShot(StateSnapshot state, Service service) =>
         service.UpdateStatus is { IsInProgress: true } ? OneShots.AwaitedBy(state, service) : null;
 

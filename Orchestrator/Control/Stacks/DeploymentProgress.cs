@@ -35,7 +35,7 @@ public static class DeploymentProgress
             statuses.Min(item => item.Status.WakeAt));
     }
 
-    /// <summary>After an automatic rollback, the failure is reported once the earlier version runs again.</summary>
+    /// <summary>Replaced, unless rolled back automatically: then failed, once the earlier version runs again.</summary>
     private static RolloutStatus OfOtherVersion(Service? service)
     {
         if (service is null || !Revisions.WasRolledBack(service))
@@ -49,6 +49,7 @@ public static class DeploymentProgress
         var status = rollout.Decide();
         if (status.Stage == RolloutStage.Pending && loops.Of(rollout) is { } crashes)
             return crashes with { WakeAt = status.WakeAt ?? crashes.WakeAt };
+        // Another service still serves the pending HTTP routes, until this one has taken them over.
         return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty
             ? RouteTakeovers.StatusOf(rollout, context.Now)
             : status;

@@ -69,16 +69,16 @@ public sealed class StateSnapshot
     /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
     public SortedMap<Volume> Volumes => Visible((SortedMap<Volume>)Tables[(int)Table.Volumes]);
 
-    /// <summary>By qualified service name.</summary>
+    /// <summary>The nodes on which each service's tasks ran last, by qualified service name.</summary>
     public SortedMap<PlacementRecord> Placements => (SortedMap<PlacementRecord>)Tables[(int)Table.Placements];
 
     public SortedMap<StandaloneContainer> Standalones =>
         (SortedMap<StandaloneContainer>)Tables[(int)Table.Standalones];
 
-    /// <summary>By name.</summary>
+    /// <summary>Volumes that were created without a node and are not mounted yet, by name.</summary>
     public SortedMap<UnplacedVolume> UnplacedVolumes => (SortedMap<UnplacedVolume>)Tables[(int)Table.UnplacedVolumes];
 
-    /// <summary>Maps each <see cref="Claim"/> to its owner's key.</summary>
+    /// <summary>The secondary index: maps each address, port or other <see cref="Claim"/> to its owner's key.</summary>
     public SortedMap<string> Claims { get; internal init; } = SortedMap<string>.Empty;
 
     public EventLog Events { get; internal set; } = EventLog.Empty;
@@ -92,7 +92,7 @@ public sealed class StateSnapshot
 
     public SortedMap<SortedMap<Volume>> VolumesByNode { get; init; } = SortedMap<SortedMap<Volume>>.Empty;
 
-    /// <summary>By <see cref="UnplacedKey"/>.</summary>
+    /// <summary>Tasks that wait for the scheduler, by <see cref="UnplacedKey"/>.</summary>
     internal TaskMap Unplaced { get; init; } = TaskMap.Empty;
 
     /// <summary>For each task ID, the resource-holding tasks that share that task's network or volumes.</summary>
@@ -111,7 +111,7 @@ public sealed class StateSnapshot
 
     public HeartbeatTimeouts HeartbeatTimeouts => HeartbeatTimeouts.Of(Cluster?.Spec, Nodes.Count);
 
-    /// <summary>A namespace's row outlives all its objects, so without one the default view needs no filter.</summary>
+    /// <summary>A namespace outlives its objects, so the default view needs no filter if no other exists.</summary>
     private bool HasOtherNamespaces()
     {
         var rows = All(StoredKinds.Namespaces);
@@ -212,7 +212,7 @@ public sealed class StateSnapshot
     public TimeSpan? StopGraceOf(ServiceId service) =>
         RevisionsOf(service).LastOrDefault()?.Spec.Template.Container.StopGracePeriod;
 
-    /// <summary><c>web.1</c>, or <c>web.NODEID</c> where the node is the slot</summary>
+    /// <summary><c>web.1</c>, or <c>web.NODEID</c> for a task of a global service or job.</summary>
     public string NameOf(ServiceTask task) => $"{SpecOf(task).Name}.{task.PinnedNode?.Value ?? $"{task.Slot}"}";
 
     /// <summary>The service's tasks in any state, by ID.</summary>

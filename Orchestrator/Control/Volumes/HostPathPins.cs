@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Finds the nodes to which relative bind mounts pin their services, and updates these pins from task statuses. Each
-/// <see cref="HostPathPin"/> is stored in the service's <see cref="PlacementRecord"/> (a row). Pure.
+/// A pin keeps a service on the node that has the files of its relative bind mounts, like a required node affinity.
+/// The node may be a guess until a task has run there. Pins are stored in <see cref="PlacementRecord"/>s. Pure.
 /// </summary>
 public static class HostPathPins
 {
@@ -56,7 +56,7 @@ public static class HostPathPins
         left.Paths.Any(path => path.IsWritable && right.Overlaps(path.Source))
         || right.Paths.Any(path => path.IsWritable && left.Overlaps(path.Source));
 
-    /// <summary>Pins the paths of a host's former nodes to its current one.</summary>
+    /// <summary>After a host has rejoined under a new node ID, moves the pins of its former IDs to that one.</summary>
     public static IEnumerable<Change> AfterRejoin(StateSnapshot state, Node? node)
     {
         if (node is not { IsReady: true, Description.Volumes.FormerNodeIds: { IsEmpty: false } former })
@@ -79,6 +79,7 @@ public static class HostPathPins
             return;
         if (VolumeMounts.HasRun(task))
         {
+            // A pin without paths only chose the first node. With failover, a confirmed pin follows the task.
             if (pin.Paths.IsEmpty)
                 changed[row.Key] = row with { Pin = null };
             else if (Of(state, spec) is not null

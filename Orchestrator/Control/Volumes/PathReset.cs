@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Decides <c>volume reset</c> for a host path and all paths below it. Pinning a path keeps the services that mount it
-/// on one node. Pure: each method returns the changed rows, one for each service.
+/// Decides <c>volume reset</c> for a host path and all paths below it. A pin keeps a service on the node that has the
+/// path, like a required node affinity. Pure: each method returns the changed records, one for each service.
 /// </summary>
 /// <param name="state">the view of the namespace</param>
 /// <param name="path">normalized</param>
@@ -17,7 +17,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     {
         var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), row => row.Key).ToList();
         var matching = Matching(all);
-        // Copies on several nodes hold different data, so only the unavailable ones are replaced.
+        // The path holds different data on each node, so only pins to unavailable nodes are moved.
         if (matching.DistinctBy(row => row.Pin!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
             matching = matching.FindAll(IsLost);
         var rows = HostPathPins.WithSharers(matching, all);

@@ -20,9 +20,7 @@ public static class Defaults
     /// <summary>How long a new task of an update is watched for failure.</summary>
     public static readonly TimeSpan UpdateMonitor = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Tasks leave a drained node gradually, each once its replacement runs. After this time all remaining tasks stop.
-    /// </summary>
+    /// <summary>Each task leaves a drained node once its replacement runs. After this time the rest stop.</summary>
     public static readonly TimeSpan DrainDeadline = TimeSpan.FromMinutes(1);
 
     /// <summary>For a cluster whose stored settings have no value.</summary>

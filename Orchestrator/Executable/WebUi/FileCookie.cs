@@ -21,7 +21,7 @@ internal static class FileCookie
     public static void Set(HttpContext http, WebUiToken token, string basePath) =>
         Set(http, token.Id, KeyOf(token), token.ExpiresAt, basePath);
 
-    /// <summary>A user's cookie is signed and not revoked: the files are the same for everyone.</summary>
+    /// <summary>For a signed-in user. It cannot be revoked, which is safe: everyone gets the same files.</summary>
     public static void Set(HttpContext http, AccessSettings settings, DateTimeOffset expiresAt, string basePath)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"{UserPrefix}{expiresAt.ToUnixTimeSeconds()}");

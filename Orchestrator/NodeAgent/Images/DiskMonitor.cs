@@ -35,6 +35,7 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
         var ofVolumes = pressure.Length > 0
             ? "" // most volumes are on these disks
             : FindShortage(Volumes(), options.ImageGcFreeDisk, PressureFactor, before.VolumePressure.Length > 0);
+        // A full disk also triggers image removal, unless that is disabled.
         var collects = options.ImageGcFreeDisk is { Percent: > 0, Bytes: > 0 };
         return _current = new DiskCondition(pressure.Length == 0 && collects ? full : pressure, full, ofVolumes);
     }

@@ -3,7 +3,7 @@ using Orchestrator.Client.Commands.Scheduling;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Prints the plan of an import.</summary>
+/// <summary>Prints the plan of an import. A cutover moves units: stacks, or services outside a stack.</summary>
 internal static class PlanText
 {
     public static void Write(

@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Shows service names (DNS names with port maps) and native services as Kubernetes Services. Pure.</summary>
+/// <summary>Rows for Kubernetes Services. A manifest's Service is stored as a "service name". Pure.</summary>
 internal static class KubeServiceRows
 {
     public static IEnumerable<KubeRow> Of(IReadOnlyList<ServiceNameDto> names, IReadOnlyList<ServiceDto> services) =>
@@ -75,6 +75,6 @@ internal static class KubeServiceRows
         };
     }
 
-    /// <param name="Node">the node port; 0 if the port is not published</param>
+    /// <param name="Node">0 if the port is not published</param>
     private readonly record struct KubePort(uint Port, uint Target, string Protocol, uint Node);
 }

@@ -4,7 +4,10 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>Finds the nodes that match the affinities of a task group, including this run's placements.</summary>
+/// <summary>
+/// Finds the nodes that match the (anti-)affinities of a group of identical tasks, including the placements of this
+/// scheduling run. Nodes are indexes into the table. Results are cached, mostly by the affinity's text.
+/// </summary>
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
 {
@@ -105,9 +108,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return nodes;
     }
 
-    /// <summary>
-    /// The task's node has the image or will pull it. Engines do not list the tag of an image pinned by digest.
-    /// </summary>
+    /// <summary>The task's node has or will pull the image. Engines list no tag of an image pinned by digest.</summary>
     private bool UsesImage(Affinity affinity, ServiceTask task)
     {
         if (!task.Status.State.HoldsResources())

@@ -81,6 +81,7 @@ public sealed class Explainer
         return without is null ? null : new Explainer(without, now, usage).VerdictOf(revision, node, task);
     }
 
+    /// <summary>Per-node state for the next task, which may use the resources kept for the task it replaces.</summary>
     private GroupNodes GroupFor(ServiceRevision revision, ServiceTask? task)
     {
         _run.Retained.LendTo(revision.ServiceId, static _ => true);

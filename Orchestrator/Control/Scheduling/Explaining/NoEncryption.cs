@@ -2,10 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>
-/// Nodes that cannot encrypt traffic. Tasks on encrypted networks stay pending while there is one.
-/// Down nodes are ignored, since they carry no traffic.
-/// </summary>
+/// <summary>Nodes that carry traffic (not down) but cannot encrypt. One blocks tasks on encrypted networks.</summary>
 public static class NoEncryption
 {
     public const string Remedy = "on those nodes, install this version of swarmnet and the wireguard-tools package, "

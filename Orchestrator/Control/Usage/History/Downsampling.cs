@@ -2,12 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Merges frames into one of the next coarser tier. A frame holds all rows of one time step.</summary>
+/// <summary>Merges frames into one of a coarser resolution. A frame holds all rows of one time step.</summary>
 public static class Downsampling
 {
     /// <summary>
-    /// A k-way merge. For each usage key in the last frame, it merges that key's rows, and then the rows of the next
-    /// odd key, which hold deployment and scaling marks. Other keys are dropped, so removed services do not add up.
+    /// A k-way merge. A service or node has an even key for its usage; the next key holds a service's deployment and
+    /// scaling events (marks). Both are dropped if the last frame lacks the usage, so removed services do not pile up.
     /// </summary>
     /// <param name="frames">oldest first, each sorted by key</param>
     /// <param name="merged">receives the rows, sorted by key</param>

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
-/// <remarks>A copy is a volume on one node. A database's primary moves after its standbys (other replicas).</remarks>
+/// <remarks>A copy is a volume on one node. Volumes that a task mounts together move as one group.</remarks>
 public static class DrainMoves
 {
     /// <summary>The number of target nodes tried for one volume in one drain.</summary>
@@ -14,7 +14,7 @@ public static class DrainMoves
     private static readonly TimeSpan SourceWaitLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan TargetWaitLimit = TimeSpan.FromMinutes(2);
 
-    /// <summary>The node's volumes that have neither moved nor failed to move in this drain.</summary>
+    /// <summary>The volumes left to move in this drain. Failed ones count only if the target was at fault.</summary>
     public static IEnumerable<Volume> Remaining(StateSnapshot state, Node node)
     {
         if (Draining.MoveRequestOf(node) is null)
@@ -67,6 +67,7 @@ public static class DrainMoves
         return Failure(move, reason ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
     }
 
+    /// <summary>A database's primary moves after its other replicas (standbys), so it fails over only once.</summary>
     private static bool AwaitsStandbys(StateSnapshot state, MoveGroup group)
     {
         var users = UsersOf(group.Copies).ToArray();
@@ -84,11 +85,11 @@ public static class DrainMoves
     private static ImmutableArray<Change> Failure(VolumeMove move, string reason) =>
         [Change.Create(move with { Phase = VolumeMovePhase.Failed, Message = reason })];
 
-    /// <summary>The time may come from a previous leader whose clock was ahead.</summary>
+    /// <summary>The node became unready recently, by a previous leader's clock that may have been ahead.</summary>
     private static bool MayRecover(Node node, TimeSpan limit, DateTimeOffset now) =>
         !node.IsReady && (now - node.Status.Since).Duration() < limit;
 
-    /// <summary>Nodes with enough disk space and the fewest volumes come first.</summary>
+    /// <summary>Prefers free disk space, then no replica of the same database, then few volumes and tasks.</summary>
     private static IEnumerable<Node> TargetsOf(StateSnapshot state, MoveGroup group)
     {
         var peerNodes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record TaskStatus
 {
-    // Packed like ServiceTask.
+    // To save memory, the time is stored as ticks, and rarely set fields are in a shared object.
     private readonly long _ticks;
     private readonly RareFields _rare = RareFields.None;
 
@@ -55,7 +55,7 @@ public sealed record TaskStatus
         init => _rare = IsSame(value, Containers) ? _rare : _rare with { Containers = value };
     }
 
-    /// <summary>Stays in every later status, including the last one.</summary>
+    /// <summary>The last stop for a volume backup, restore or move. Every later status keeps it.</summary>
     [Key(9)] public SuspensionStatus? Suspension
     {
         get => _rare.Suspension;
@@ -79,17 +79,17 @@ public sealed record TaskStatus
     /// <summary>From a suspension, or an exit before a restart in place, until the task is ready again.</summary>
     [Key(12)] public bool IsRestarting { get; init; }
 
-    /// <summary>The task passes its role probe. Several tasks may, and the report of a lost node is outdated.</summary>
+    /// <summary>The task passes the probe for a database's primary. Several may; a lost node's is outdated.</summary>
     [Key(13)] public bool IsPrimary { get; init; }
 
-    /// <summary>Null if version 0.4 or earlier wrote the error, or must read it. Read <see cref="Details"/>.</summary>
+    /// <summary>Null if version 0.4 or earlier wrote the error, or must read it. Use <see cref="Details"/>.</summary>
     [Key(14)] public TaskError? StoredDetails
     {
         get => _rare.Details;
         init => _rare = value == StoredDetails ? _rare : _rare with { Details = value };
     }
 
-    /// <summary>How a new task spends its min-ready period. Read <see cref="MinReady"/>.</summary>
+    /// <summary>How Kubernetes' <c>minReadySeconds</c> is enforced for the task. Use <see cref="MinReady"/>.</summary>
     [Key(15)] public MinReadyKind StoredMinReady
     {
         get => _rare.MinReady;
@@ -109,6 +109,7 @@ public sealed record TaskStatus
         init => _rare = value == OutOfMemoryAt ? _rare : _rare with { OutOfMemoryAt = value };
     }
 
+    /// <summary>The structured error. For a status of version 0.4 or earlier, it is parsed from the text.</summary>
     public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? ReleasedTexts.DetailsOf(this);
 
     public MinReadyKind MinReady =>

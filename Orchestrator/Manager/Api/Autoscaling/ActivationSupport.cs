@@ -4,10 +4,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Autoscaling;
 
-/// <summary>Checks that requests can wake a service with a minimum of 0.</summary>
+/// <summary>Checks that incoming requests can wake a service that autoscales to zero replicas (min=0).</summary>
 internal static class ActivationSupport
 {
-    /// <param name="stored">the current spec; if it has min=0, a node of version 0.2 does not block the update</param>
+    /// <param name="stored">the current spec; if it already has min=0, an older node does not block the update</param>
     public static void Require(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         if (ActivationOptions.ScalesToZero(spec) && (stored is null || !ActivationOptions.ScalesToZero(stored))

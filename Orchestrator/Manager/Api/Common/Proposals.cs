@@ -13,7 +13,7 @@ internal static class Proposals
     /// <summary>The retry limit for conflicts with concurrent writers.</summary>
     public const int Attempts = 20;
 
-    /// <summary>High, because a follower's write loses every race while the leader keeps writing the row.</summary>
+    /// <summary>For an object that many writes update: a follower loses every race while the leader writes.</summary>
     private const int AttemptsOnSharedRow = 1000;
 
     public static Task<Applied> ProposeAsync(
@@ -60,6 +60,7 @@ internal static class Proposals
         }
     }
 
+    /// <summary>Serializes the writes under one namespace's quota, which would otherwise conflict.</summary>
     /// <inheritdoc cref="RetryAsync"/>
     private static async Task<ImmutableArray<SpecReview>> RetryUnderLockAsync(
         ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
@@ -98,7 +99,7 @@ internal static class Proposals
             if (applied.Accepted)
                 return [];
             subject = applied.Refusal?.Subject ?? "";
-            // This row also orders the writes of services that gain host access, or share another's network or volumes.
+            // Services that gain host access, or share another's network or volumes, also write this contended object.
             if (changes.Any(change => change.Value is AccessSettings))
                 attempts = Math.Max(attempts, AttemptsOnSharedRow);
         }

@@ -29,7 +29,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         new QueueEndpoints(context).Map(routes);
     }
 
-    /// <summary>Lists the namespaces in which the caller has a role. The request's own need not exist.</summary>
+    /// <summary>Lists the namespaces in which the caller has a role. The selected namespace need not exist.</summary>
     private Task ListAsync(HttpContext http)
     {
         var state = (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)).Store.Current;
@@ -93,10 +93,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>
-    /// Revisions and engine volumes hold no claim (a key in the store that blocks the removal), but a new namespace
-    /// of the same name would inherit them.
-    /// </summary>
+    /// <summary>The store does not check revisions and engine volumes, which a new namespace would inherit.</summary>
     private static void RequireNoLeftovers(StateSnapshot view, string name)
     {
         if (view.Revisions.Values.FirstOrDefault() is { } revision)
@@ -139,7 +136,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         };
     }
 
-    /// <summary>Guarantees are checked against the other namespaces, so those must stay unchanged.</summary>
+    /// <summary>All queues' guarantees must fit the cluster, so the write fails if another namespace changes.</summary>
     private static Change[] WithGuards(StateSnapshot state, Change change, NamespaceDto request)
     {
         if (request.Queue?.Guarantees is not { Count: > 0 })

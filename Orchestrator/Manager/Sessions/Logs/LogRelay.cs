@@ -13,10 +13,7 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
 {
     private readonly ClusterConnector _connector = ClusterConnector.ForNode(identity, time);
 
-    /// <summary>
-    /// Like <see cref="LogBroker.ReadAsync"/>. If the leader is lost meanwhile, a final line of
-    /// <see cref="LogStream.System"/> reports that.
-    /// </summary>
+    /// <summary>Like <see cref="LogBroker.ReadAsync"/>. A final system line reports the loss of the leader.</summary>
     public async IAsyncEnumerable<LogLine> ReadAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
     {

@@ -7,7 +7,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Finds the objects whose routes may differ between two states. Pure.</summary>
+/// <summary>Finds the IDs of the objects whose routing table entries may differ between two states. Pure.</summary>
 internal sealed class RouteChanges
 {
     private readonly StateSnapshot _before;
@@ -25,12 +25,14 @@ internal sealed class RouteChanges
         // A new service may take the name of a removed one that still serves its dependents.
         if (_services.Any(id => !before.Services.ContainsKey(id)))
             _services.UnionWith(RemovalOrder.Waiting(after));
+        // A service keeps serving the HTTP routes that it has lost until their new service is ready.
         if (_services.Count > 0)
             _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
         // An updated service may have taken over a path that another service still serves for its older tasks.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
             _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
+        // Services whose allow-list, authentication server or error pages changed through another object.
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
         _services.UnionWith(DomainPages.Affected(before, after));
@@ -53,15 +55,15 @@ internal sealed class RouteChanges
 
     public IReadOnlyCollection<string> Containers => _containers;
 
-    /// <summary>Ids of service names.</summary>
+    /// <summary>Service names: the counterpart of Kubernetes Services.</summary>
     public IReadOnlyCollection<string> Names { get; }
 
-    /// <summary>Nodes whose tasks may be on other networks than before.</summary>
+    /// <summary>Nodes whose tasks may be on other networks now. In <see cref="Nodes"/>, the node changed.</summary>
     public IReadOnlyCollection<string> Hosts => _hosts;
 
     public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
 
-    /// <summary>Whether other nodes can route to the node's tasks and containers.</summary>
+    /// <summary>Whether other nodes can route to its tasks and containers. Number 0 means not yet assigned.</summary>
     public static bool IsReachable(Node? node) => node is { Number: not 0, IsDown: false };
 
     /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>

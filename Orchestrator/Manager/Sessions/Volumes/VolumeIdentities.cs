@@ -7,10 +7,10 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>
-/// Issues and verifies the signed metadata (identity) that a node stores with its copy of a volume. Without a
-/// signature, a compromised worker or a host of another cluster could pretend to have the newest copy. A generation
-/// orders the copies in time. A successor is the copy that replaced a stale one, and a fork is a cluster that was
-/// restored from a backup. Pure.
+/// Issues and verifies the signed metadata (identity) that a node stores beside its copy of a volume, so that managers
+/// restored from a backup can find the newest copy: the one with the highest generation. Without a signature, a
+/// compromised worker or a host of another cluster could pretend to have it. A stale copy's identity also names the
+/// copy that replaced it (its successor), and each identity names the last cluster restore (fork). Pure.
 /// </summary>
 internal static class VolumeIdentities
 {
@@ -72,6 +72,7 @@ internal static class VolumeIdentities
         return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));
     }
 
+    /// <summary>The reported successor, if it is authentic and newer than every copy in the state.</summary>
     private static VolumeSuccessor? UnknownSuccessorOf(StateSnapshot state, VolumeIdentity identity)
     {
         if (state.Format < Formats.Version05 || identity.Successor is not { } successor)

@@ -13,7 +13,7 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
 
     public ConfinedMount? Mount { get; init; }
 
-    /// <summary>Null if every error about a file is a read error.</summary>
+    /// <summary>Recognizes errors about files deleted during the backup; null counts all as read errors.</summary>
     public VanishedFiles? Vanished { get; init; }
 
     /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>

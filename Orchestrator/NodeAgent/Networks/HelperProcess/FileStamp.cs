@@ -2,9 +2,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>
-/// Identifies one version of a file, even if the file was replaced within one clock tick. Symbolic links are followed.
-/// </summary>
+/// <summary>Identifies a version of a file, even one replaced within a clock tick. Follows symbolic links.</summary>
 internal readonly record struct FileStamp(ulong Inode, ulong Size, long Seconds, uint Nanoseconds)
 {
     /// <summary>The statx mask for the change time, inode and size.</summary>

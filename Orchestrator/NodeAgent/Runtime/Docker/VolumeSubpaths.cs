@@ -5,12 +5,12 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
 /// Creates the missing volume subpaths of a container when it starts, because an init container may create them first.
-/// An old engine would follow a link that a task has put in place of a subpath. It therefore gets a pin: a bind mount
-/// of the directory that this class has opened.
+/// Docker Engine before 26 has no subpaths, and a plain bind mount would follow a symlink that a task has planted. So
+/// they are emulated: this class opens each subpath and bind-mounts the open handle (a pin), which the engine mounts.
 /// </summary>
 /// <param name="root">
-/// holds a file for each such container, named by its id, and a tmpfs with the pins, named by its name. Pins show the
-/// data of volumes: nothing here may ever be deleted recursively
+/// holds a record file per container ID, and a tmpfs with the pins per container name. Pins expose the data of
+/// volumes: nothing here may ever be deleted recursively
 /// </param>
 internal sealed class VolumeSubpaths(string root)
 {

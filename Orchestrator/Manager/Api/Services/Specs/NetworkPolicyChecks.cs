@@ -11,7 +11,7 @@ internal static class NetworkPolicyChecks
     private static string Label => NetworkPolicyOptions.AllowFrom.Label;
 
     /// <param name="spec">with its networks resolved to ids</param>
-    /// <exception cref="ApiException">some traffic of the tasks would bypass the router</exception>
+    /// <exception cref="ApiException">the policy could not be applied to all traffic of the tasks</exception>
     public static void RequireEnforceable(StateSnapshot state, ServiceSpec spec)
     {
         if (FirstOption(spec) is not { } option)
@@ -72,7 +72,7 @@ internal static class NetworkPolicyChecks
                 + $"{spec.Name} off from the routing mesh: upgrade it, or set --bandwidth-out 0";
     }
 
-    /// <summary>Reports the items that name no service, for <c>doctor</c>.</summary>
+    /// <summary>Reports the allow-list entries that name no service, for <c>doctor</c>.</summary>
     public static IEnumerable<string> UnknownCallers(StateSnapshot state, ServiceSpec spec) =>
         NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)
             .Where(name => IsLocal(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
@@ -102,7 +102,7 @@ internal static class NetworkPolicyChecks
         return hint is null && spec.Labels.ContainsKey(StackLabels.Namespace) ? null : Unknown(spec, name, hint);
     }
 
-    /// <summary>A message must not reveal which services another namespace has.</summary>
+    /// <summary>Whether it names another service in this namespace. Other namespaces' services stay secret.</summary>
     private static bool IsLocal(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
         && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
         && !name.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase);

@@ -5,10 +5,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
 
-/// <summary>
-/// Writes the <see cref="AccessLogFiles"/> in batches. Requests never wait for the disk: lines are dropped if it is
-/// full or too slow.
-/// </summary>
+/// <summary>Writes the access log in batches. Requests never wait: a full or slow disk causes dropped lines.</summary>
 internal sealed class AccessLogWriter(string directory, TimeProvider time, long maxBytes = AccessLogFiles.MaxBytes)
 {
     private const int MaxQueued = 20_000;
