@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>Prints the cause of each failure as soon as a wait observes it, and a repeated cause only once.</summary>
+/// <summary>While a command waits for services, prints why their tasks fail. Each cause is printed once.</summary>
 internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
 {
     /// <summary>Keeps the URL short.</summary>

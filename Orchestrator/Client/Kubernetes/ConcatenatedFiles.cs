@@ -5,8 +5,8 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Kubernetes;
 
 /// <summary>
-/// Reads manifests that were concatenated without a separator or a final newline. The text is first parsed as it is.
-/// Only if that fails is it split where a new object appears to start, and each part is parsed separately.
+/// Reads the output of <c>cat *.yaml</c>, which may lack separators and final newlines. Only if the text does not parse
+/// as it is, is it split where a new object appears to start. "Attached" text directly follows the last file's value.
 /// </summary>
 internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, ProblemList problems)
 {
@@ -61,6 +61,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         }
     }
 
+    /// <summary>The end of a JSON object or YAML flow mapping. Braces in strings and comments do not count.</summary>
     private int EndOfFlow(int body)
     {
         var depth = 0;
@@ -95,6 +96,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         return text.Length;
     }
 
+    /// <summary>The next three top-level keys are distinct and include <c>apiVersion</c>.</summary>
     private bool StartsObject(int offset)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal) { FirstKey().Match(text, offset).Value };
@@ -123,8 +125,8 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     private static partial Regex FlowToken();
 
     /// <summary>
-    /// A separator, an identifying top-level key, or the start of a JSON object. In the middle of a line, a key counts
-    /// only if the other one follows unindented, and a brace only if it cannot start a value.
+    /// Where an object may start. By line of the pattern: a separator or identifying top-level key; <c>apiVersion</c>,
+    /// then <c>kind</c>, in mid-line, if another top-level key follows; a JSON object's brace that starts no value.
     /// </summary>
     [GeneratedRegex(
         """

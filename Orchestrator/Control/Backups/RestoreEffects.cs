@@ -4,10 +4,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The side effects of a restore. Siblings are volumes that the same tasks write to. Pure.</summary>
+/// <summary>
+/// The side effects of restoring a volume. A backup holds files, or a dump: the output of a command such as pg_dump.
+/// A copy is the volume's data on one node. Siblings are volumes that the same tasks write to. Pure.
+/// </summary>
 public static class RestoreEffects
 {
-    /// <summary>The other volumes that the run may replace. Its snapshot, which is chosen later, decides.</summary>
+    /// <summary>The other volumes that the restore may replace. The backup, which is chosen later, decides.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
         run.IsAlone || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
@@ -20,6 +23,7 @@ public static class RestoreEffects
                 $"if they were saved in the same stop, these volumes are restored too: {string.Join(", ", siblings)}")
             : HazardsOf(state, run);
 
+    /// <summary>One warning for each independent risk to data or availability.</summary>
     public static IEnumerable<string> HazardsOf(StateSnapshot state, BackupRun run)
     {
         if (run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
@@ -32,12 +36,12 @@ public static class RestoreEffects
         if (copies is [var replica] && ReplicaVolumes.IsReplica(state, replica))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
-        if (run is { LoadsNewCopy: true, CopiesFiles: false, UsesScratchService: false } && copies is [var present]
-            && state.Node(present.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(present))
+        var dropsFiles = run is { LoadsNewCopy: true, CopiesFiles: false, UsesScratchService: false };
+        if (dropsFiles && copies is [var present] && state.Node(present.NodeId) is { IsDown: false }
+            && !new VolumeUsers(state).IsMissing(present))
             yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
-        if (run.LoadsNewCopy && copies is [var lost] && LoadReadiness.WriterOf(state, lost) is { } writer
-            && (!target.Description.RunsImages
-                || state.SpecOf(writer).Template.Networks.Any(joined => joined.Network == NodeNetworks.Host)))
+        if (run.LoadsNewCopy && copies is [var replaced] && LoadReadiness.WriterOf(state, replaced) is { } writer
+            && UsesHostNetwork(state.SpecOf(writer), target))
             yield return $"task {state.NameOf(writer)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
         if (new RestoreTargets(state, run.Namespace, run.Volume).RejectionBy(target) is { } refusal)
@@ -46,4 +50,7 @@ public static class RestoreEffects
             if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
                 yield return warning;
     }
+
+    private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>
+        !node.Description.RunsImages || spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host);
 }

@@ -3,11 +3,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <param name="IsConflict">another object has what the service needs</param>
+/// <param name="IsConflict">another service or container already uses the route or port</param>
 /// <param name="Owner">the name of the conflicting service; null unless it is in the same namespace</param>
 public sealed record RouteRefusal(string Message, bool IsConflict = false, string? Owner = null);
 
-/// <summary>Decides whether a service may have its domains and HTTP options. Pure.</summary>
+/// <summary>Validates a service's domains and HTTP options for the gateway, the built-in ingress proxy. Pure.</summary>
 public static class RouteAdmission
 {
     /// <summary>Browsers stop after about 20 redirects.</summary>
@@ -17,11 +17,12 @@ public static class RouteAdmission
     public static RouteRefusal? Check(StateSnapshot state, Service service)
     {
         var (spec, old) = (service.Spec, state.Unscoped.Service(service.Id));
-        if ((GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
-            ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec)
-            ?? DomainProblem(state, service, old)) is { } problem)
-            return new(problem);
+        var invalid = GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
+            ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec) ?? DomainProblem(state, service, old);
+        if (invalid is not null)
+            return new(invalid);
         var gateway = GatewayPorts.PlacementOf(state);
+        // The first domain starts the gateway, whose host ports must then be free.
         if (GatewayOptions.Domains.IsSet(spec) && !RouteIndex.HasRoutes(state)
             && GatewayNodes.HostPortConflict(state, gateway, state.Nodes.Values) is { } taken)
             return new(taken, IsConflict: true);
@@ -41,7 +42,7 @@ public static class RouteAdmission
                 + "networks of other drivers: add one with --network"
             : PortProblem(state, spec);
 
-    /// <returns>why the gateway cannot move there, or null</returns>
+    /// <returns>why the gateway cannot use these ports and nodes, or null</returns>
     public static string? PlacementConflict(StateSnapshot state, GatewayPlacement gateway)
     {
         if (!RouteIndex.HasRoutes(state))
@@ -69,7 +70,7 @@ public static class RouteAdmission
 
     private static RouteRefusal? CheckRoutes(StateSnapshot state, Service service)
     {
-        // Such a wildcard would block all other namespaces from every name directly under that top-level domain.
+        // Only the default namespace (stored as "") may use *.com, which blocks all others from the names below it.
         if (service.Namespace.Length > 0 && GatewayOptions.RoutesOf(service.Spec)
             .FirstOrDefault(route => route.Host.Split('.') is ["*", _]) is { } broad)
             return new($"the wildcard {broad.Host} covers a whole top-level domain, which only the namespace "

@@ -6,21 +6,18 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Chooses the tasks of other queues that are preempted for a waiting task.</summary>
+/// <summary>Chooses the tasks to preempt so that a pending task (the claimant) gets its queue's share.</summary>
 /// <remarks>
-/// The claimant is the waiting task. The floor is the share level that a donor queue must keep. After the preemption,
-/// the donor must still have its guarantee and the floor in some resource that each victim reserves. The victim's
-/// replacement then exceeds both, so it cannot reclaim the capacity back.
+/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is its share of the cluster divided by
+/// its weight. A queue that loses tasks (a donor) must keep its guaranteed amount and a minimum level (the floor) in
+/// some resource that each victim reserves. The victim's replacement then exceeds both, so it cannot preempt in return.
 /// </remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
     /// <summary>The search ends when it has found this many nodes to choose from.</summary>
     private const int MaxPlans = 16;
 
-    /// <returns>
-    /// the level that the victims' queues must keep, which is 0 for a task within its guarantee; null if the task may
-    /// not reclaim, or no queue has anything to give
-    /// </returns>
+    /// <returns>0 for a task within its guarantee; null if it may not reclaim, or no queue has a surplus</returns>
     public double? FloorFor(Claimant claimant)
     {
         var (queue, demand) = (claimant.Queue, claimant.Demand);
@@ -76,8 +73,8 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             TasksOf(units).Aggregate(start, (usage, victim) => victim.SubtractFrom(usage));
     }
 
-    /// <summary>A unit of preemption: the task and its sharers, the tasks that use its network or volumes.</summary>
-    /// <returns>null if one of them must stay</returns>
+    /// <summary>The unit that is preempted together: the task and those that use its network or volumes.</summary>
+    /// <returns>null if one of them must stay, or the task is already stopping or itself uses another's</returns>
     private Occupant[]? WithSharers(Occupant target, ImmutableArray<Occupant> occupants)
     {
         if (target.IsLeaving || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
@@ -122,7 +119,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             .Any(item => queue.CanSpare(item.Resource, lost[item.Resource], floor)));
     }
 
-    /// <summary>A sharer of two tasks is in both units.</summary>
+    /// <summary>A task that uses the network or volumes of two others is in both units.</summary>
     private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> units) =>
         units.SelectMany(unit => unit).DistinctBy(victim => victim.Holder.Id);
 

@@ -4,14 +4,12 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// All nodes, sorted by ID. Reused across snapshots. Records which nodes changed, so that cached results for the
-/// others stay valid.
-/// </summary>
+/// <summary>The scheduler's node cache, sorted by ID. Logs changed nodes, so results for others stay valid.</summary>
 /// <remarks>
-/// Snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodePool"/> reads the
-/// <see cref="Journal"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts the
-/// indexes and requires a new table. A <see cref="NodeUsage"/> is reserved; a <see cref="UsageSnapshot"/> is measured.
+/// State snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodePool"/> reads
+/// the <see cref="Journal"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts
+/// the indexes and requires a new table. <see cref="NodeUsage"/> holds reservations, like Kubernetes' requests;
+/// <see cref="UsageSnapshot"/> and <see cref="Loads"/> hold measured consumption.
 /// </remarks>
 internal sealed class CandidateTable
 {
@@ -36,16 +34,14 @@ internal sealed class CandidateTable
 
     public int Count => _candidates.Length;
 
-    /// <summary>
-    /// Indexes of changed nodes, in order: <c>i</c> if the node's usage changed, <c>~i</c> if the node itself did.
-    /// </summary>
+    /// <summary>Changed nodes, in order: index <c>i</c> for new reservations, <c>~i</c> for a node update.</summary>
     public List<int> Journal { get; } = [];
 
     public Candidate this[int index] => _candidates[index];
 
     public Candidate? Find(string node) => _byId.GetValueOrDefault(node);
 
-    /// <summary>A unique number for a group of tasks.</summary>
+    /// <summary>A unique number for a group of identical tasks, which tags its counters in each candidate.</summary>
     public long NextGroup() => ++_groups;
 
     /// <returns>false if the set of nodes or the overcommit changed; the table must then be rebuilt</returns>
@@ -54,6 +50,7 @@ internal sealed class CandidateTable
         if (state.Nodes.Count != Count || OvercommitOf(state) != _overcommit)
             return false;
         Loads.BeginRun(state, usage);
+        // Both maps are sorted by node ID, so one merge pass pairs them.
         using var usages = state.UsageByNode.GetEnumerator();
         var hasUsage = usages.MoveNext();
         var at = 0;

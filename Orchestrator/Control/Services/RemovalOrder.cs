@@ -7,8 +7,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Stops a removed service's tasks only after those of its removed dependents, regardless of the order of removal.
-/// The service is deleted at once, and its last revision gets a <see cref="DeferredStop"/>. Pure.
+/// Stops removed services in reverse dependency order, like <c>docker compose down</c>, whatever the order of the
+/// requests. A service is deleted at once, and its last revision gets a <see cref="DeferredStop"/>. Pure.
 /// </summary>
 public static class RemovalOrder
 {
@@ -18,10 +18,8 @@ public static class RemovalOrder
     /// <summary>Added to a task's grace period. A task that takes longer to stop is hung.</summary>
     internal static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(30);
 
-    /// <summary>The maximum time that one service waits.</summary>
     internal static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
-    /// <summary>The changes that remove a service.</summary>
     public static ImmutableArray<Change> Begin(StateSnapshot state, Service service, DateTimeOffset now)
     {
         if (state.Format < Formats.Version05 || state.Revision(service.Id, service.Revision) is not { } last
@@ -73,13 +71,14 @@ public static class RemovalOrder
     private static bool IsReplaced(StateSnapshot state, ServiceRevision last) =>
         state.In(last.Spec.Namespace).ServiceNamed(last.Spec.Name) is not null;
 
+    /// <summary>Waits briefly for a dependent's removal, and after that until its tasks have stopped.</summary>
     private static bool Awaits(
         StateSnapshot state, ServiceRevision last, ServiceRevision dependent, DateTimeOffset since, DateTimeOffset now)
     {
         if (state.Service(dependent.ServiceId) is not null)
             return StackOf(last) is { } stack && StackOf(dependent) == stack
                 && (now - since).Duration() < RequestWindow;
-        // Such a dependent may have no task, like a finished migration between an application and its database.
+        // A dependent that is itself waiting counts even without tasks, like a finished database migration.
         if (dependent.DeferredStop is not null)
             return true;
         var grace = state.StopGraceOf(dependent.ServiceId) ?? Defaults.StopGracePeriod;

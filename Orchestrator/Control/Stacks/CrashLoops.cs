@@ -8,6 +8,7 @@ namespace Orchestrator.Control.Stacks;
 /// connections, so only a run that began after the other services had started is evidence. Pure.
 /// </summary>
 /// <param name="services">all services that the deployment waits for</param>
+/// <param name="since">the start of the deployment</param>
 internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<ServiceRollout> services, DateTimeOffset since)
 {
     /// <summary>A program without a health check counts as running while it still initializes its data.</summary>
@@ -27,6 +28,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         var reason = CrashesOf(task) == 1
             ? $"a task has crashed, and has not recovered yet{error}"
             : $"its tasks have crashed {CrashesOf(task)} times in a row{error}";
+        // Kubernetes workloads and containers that restart in place fail only at the progress deadline.
         if (WorkloadUpdates.AppliesTo(spec) || task.Status.Restarts > 0)
         {
             var deadline = since + ServiceOptions.UpdateDeadline.Of(spec);
@@ -36,7 +38,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         }
         var began = last?.Restart?.NotBefore ?? task.Meta.CreatedAt;
         var isLoop = CrashesOf(task) >= Restarts.CrashLoop && began >= since
-            && services.Where(other => other != rollout).All(other => !(StartedAt(other, spec) > began));
+            && !services.Any(other => other != rollout && StartedAt(other, spec) > began);
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
 
@@ -47,7 +49,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         && (ServiceOptions.BackoffLimit.Of(spec) is not null || spec.Template.Restart?.MaxAttempts > 0);
 
     /// <summary>Ignores crashed tasks and tasks that may not start yet: they may need the crashing service.</summary>
-    /// <returns>null if the service has started no task</returns>
+    /// <returns>when its last task warms up or exits; MaxValue if not yet known; null if no task counts</returns>
     private DateTimeOffset? StartedAt(ServiceRollout other, ServiceSpec crashing)
     {
         if (ServiceOptions.Schedule.IsSet(other.Service.Spec))

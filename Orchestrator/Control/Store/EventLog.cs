@@ -25,7 +25,6 @@ public sealed class EventLog
     /// <summary>The cursor of the last dropped event. The log holds all later events.</summary>
     public EventCursor LastDropped { get; }
 
-    /// <summary>The time of the last dropped event.</summary>
     public DateTimeOffset LastDroppedAt { get; }
 
     /// <summary>The time of the newest event, even if it was dropped.</summary>
@@ -64,7 +63,6 @@ public sealed class EventLog
 
     public int CountAfter(EventCursor cursor) => _events.Count - Position(cursor);
 
-    /// <summary>The first event after the cursor, or null.</summary>
     public ClusterEvent? FirstAfter(EventCursor cursor)
     {
         var at = Position(cursor);

@@ -5,10 +5,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>
-/// Host ports (mode=host) of local tasks that have networks. The runtime binds no ports for these tasks, so this class
-/// chooses and reports the port numbers.
-/// </summary>
+/// <summary>Chooses and publishes the host ports (mode=host) of overlay tasks, as the runtime binds none.</summary>
 internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskRecord>> tasks, Func<bool> hasEngine)
 {
     private readonly Lock _gate = new();
@@ -17,7 +14,6 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     /// <summary>The task has its own network namespace, with addresses that other nodes can reach.</summary>
     public static bool HasOverlayAddress(Assignment task) => task.Networks.Any(joined => joined.Address.Length > 0);
 
-    /// <summary>Whether the task may receive connections.</summary>
     public static bool MayServe(TaskRecord task) =>
         task.Status.State == TaskState.Running && HasOverlayAddress(task.Assignment);
 
@@ -46,8 +42,8 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
         && (HasOverlayAddress(task.Assignment) || NeedsLoopbackRule(task));
 
     /// <summary>
-    /// Engines before 28 let neighbours reach a port that they bind on 127.0.0.1. Such a task is reported without its
-    /// ports, which installs the host's rules.
+    /// Docker before 28 lets other hosts on the LAN reach a port that it binds on 127.0.0.1. Such a task is published
+    /// with an empty port list, which only installs the host's firewall rules.
     /// </summary>
     private bool NeedsLoopbackRule(TaskRecord task) =>
         task.Status.Ports.Any(port => port.HostIp.StartsWith("127.", StringComparison.Ordinal)) && hasEngine();
@@ -65,7 +61,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     private static string KeyOf(PublishedTask task) =>
         $"{task.Task} {string.Join(' ', task.Ports.Select(port => $"{port.Protocol}{port.HostIp}:{port.Published}"))}";
 
-    /// <summary>A dynamically chosen port is kept.</summary>
+    /// <summary>Assigns a number to each port that has none. A number that was chosen earlier is kept.</summary>
     private static ImmutableArray<PortConfig> NumbersOf(TaskRecord task) =>
     [
         .. task.Assignment.HostPorts.Select(port => port.Published > 0
@@ -74,7 +70,6 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
                 ?? port with { Published = FreeNumber(port.Protocol) }),
     ];
 
-    /// <summary>Gets a free ephemeral port by binding port 0.</summary>
     private static uint FreeNumber(PortProtocol protocol)
     {
         using var socket = protocol == PortProtocol.Udp

@@ -5,9 +5,9 @@ using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>An element of a sink's queue.</summary>
-/// <param name="Container">the progress to record once the sink has accepted this element</param>
-/// <param name="Line">a gap has the stream <c>System</c>; null if there is only progress to record</param>
+/// <summary>A log line that is queued for a log sink, a plugin that receives the logs of containers.</summary>
+/// <param name="Container">the read position to record once the sink has accepted this entry</param>
+/// <param name="Line">its stream is <c>System</c> for a gap, a notice of lost lines; null for only a position</param>
 internal sealed record SinkEntry(SinkContainer Container, LogLine? Line)
 {
     public bool IsRemoved { get; init; }

@@ -5,8 +5,8 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>A snapshot that is being received from the leader, collected in a file beside the log.</summary>
 /// <remarks>
-/// <see cref="SealedHeader"/> whose number is the index, then <see cref="ReceivedChunk"/>s in order. Damaged chunks are
-/// truncated and received again. The complete snapshot is rewritten as a <see cref="SnapshotFile"/>.
+/// The file has a <see cref="SealedHeader"/> with the snapshot's index, then <see cref="ReceivedChunk"/>s in order.
+/// Damaged chunks are truncated and received again. The complete snapshot is rewritten as a <see cref="SnapshotFile"/>.
 /// </remarks>
 public sealed class ReceivedSnapshot : IDisposable
 {

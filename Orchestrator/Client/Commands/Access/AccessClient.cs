@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Access;
 
-/// <summary>API calls for users, roles, namespaces, access settings and the audit log.</summary>
 internal static class AccessClient
 {
     private const string Users = "swarmnet/v1/users";

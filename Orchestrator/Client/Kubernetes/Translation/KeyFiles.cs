@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <summary>The Docker secret or config (a "file") that holds one key of a Secret or ConfigMap.</summary>
 internal sealed record KeyFile(string Kind, string Name);
 
-/// <summary>The Secrets and ConfigMaps of a namespace, as one secret or config per key.</summary>
+/// <summary>Maps each key of a namespace's Secrets and ConfigMaps to a Docker secret or config to deploy.</summary>
 internal sealed class KeyFiles
 {
     public const string Secret = "Secret";
@@ -38,6 +38,7 @@ internal sealed class KeyFiles
     public bool Has(string kind, Field name) =>
         _objects.ContainsKey((kind, name.Text!)) || _set.FindExisting(kind, name) is not null;
 
+    /// <summary>Searches the manifests, then the cluster, and reports no error.</summary>
     /// <returns>null if the object or its key does not exist</returns>
     public KeyFile? Key(string kind, Field name, string key)
     {
@@ -67,7 +68,7 @@ internal sealed class KeyFiles
         return [];
     }
 
-    /// <summary>Resolves one key. If its object is undefined, the secret or config must exist in the cluster.</summary>
+    /// <summary>Finds a key or reports why not. If its object is unknown, the key must exist at deployment.</summary>
     public KeyFile? Find(string kind, Field name, Field key, bool isOptional)
     {
         if (Key(kind, name, key.Text!) is { } found)

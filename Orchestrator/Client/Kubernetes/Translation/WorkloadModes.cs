@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The mode, restart policy and update policy of a workload. Needs its translated pod and placement.</summary>
+/// <summary>Translates a Kubernetes workload's mode, restart and update policy. Runs after pod and placement.</summary>
 internal static class WorkloadModes
 {
     private const long DefaultBackoffLimit = 6;
@@ -18,12 +18,12 @@ internal static class WorkloadModes
         if (workload.SharedClaims.FirstOrDefault() is not { } claim)
             return;
         var isShared = workload.Replicas > 1 || PodAutoscalers.Of(workload, set)?["maxReplicas"].Number > 1;
-        // Otherwise each node would get a copy of the volume, with different data.
+        // A PersistentVolumeClaim is a local volume: on several nodes, each would get a copy with different data.
         if (workload.Source.Kind == "DaemonSet")
             workload.Pod["volumes"].Error($"the claim {claim} is on one node, so a DaemonSet cannot mount it: use "
                 + "hostPath or nfs");
         else if (isShared)
-            workload.Affinities.Add("service==self");
+            workload.Affinities.Add("service==self"); // colocates the replicas
         if (isShared)
             workload.Pod["volumes"].Warn($"all replicas run on one node, because they share the claim {claim}");
         VolumeClaims.CheckSinglePod(workload, set);
@@ -65,8 +65,8 @@ internal static class WorkloadModes
             options.Set(IdentityOptions.Ordered, "true", spec);
         if (workload.HasNamedVolumes)
             return;
-        // No ordinal may run twice, so only an exclusive pod is replaced: its node stops (fences) it on disconnect.
-        // The option is always set, which distinguishes requested fencing from the implied one of clients before 0.4.
+        // No ordinal may run twice, so a lost node's pod is replaced only if a disconnected node stops (fences) it.
+        // The option is always set, to tell requested fencing from the fencing that clients before 0.4 implied.
         var isFenced = ServiceOptions.Exclusive.Read(workload.Source.Annotations.Map);
         options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
     }
@@ -124,9 +124,13 @@ internal static class WorkloadModes
         options.Set(ServiceOptions.BackoffLimit,
             (limit.Number ?? DefaultBackoffLimit).ToString(CultureInfo.InvariantCulture), limit);
         options.SetSeconds(ServiceOptions.TimeToLive, spec["ttlSecondsAfterFinished"]);
-        if (workload.Source.Kind != "CronJob")
-            return;
-        var cron = workload.Source.Spec;
+        if (workload.Source.Kind == "CronJob")
+            ApplySchedule(workload);
+    }
+
+    private static void ApplySchedule(Workload workload)
+    {
+        var (cron, options) = (workload.Source.Spec, workload.Options);
         options.Set(ServiceOptions.Schedule, cron["schedule"].Text, cron["schedule"]);
         options.Set(ServiceOptions.ScheduleTimeZone, cron["timeZone"].Text, cron["timeZone"]);
         options.Set(ServiceOptions.ScheduleOverlap, cron["concurrencyPolicy"].Text?.ToLowerInvariant(), cron);

@@ -4,8 +4,7 @@ namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>
 /// Merges a later Compose file into an earlier one. Maps are merged, lists are concatenated without duplicates, and
-/// other values are replaced. <see cref="Rules"/> has the exceptions by path. <c>lower</c> is the earlier value, and
-/// <c>upper</c> the later one.
+/// other values are replaced. <see cref="Rules"/> has the exceptions by path.
 /// </summary>
 internal static class FileMerge
 {
@@ -96,7 +95,7 @@ internal static class FileMerge
         return driver.Length == 0 || other.Length == 0 || driver == other ? Merge(first, second, path) : upper;
     }
 
-    /// <summary>A name without a value has a meaning too, so it replaces one with a value.</summary>
+    /// <summary>Merges KEY=VALUE settings. A bare KEY is meaningful, so it replaces one with a value.</summary>
     private static YamlValue Pairs(YamlValue lower, YamlValue upper, string path)
     {
         if (ShortForms.Pairs(lower) is not { } first || ShortForms.Pairs(upper) is not { } second)
@@ -145,10 +144,7 @@ internal static class FileMerge
     private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
         (lower, upper, _) => MergeByKey(lower, upper, keyOf);
 
-    /// <summary>
-    /// A later secret or config replaces one with the same source, as in <c>docker stack</c>, or with the same target,
-    /// as in Compose.
-    /// </summary>
+    /// <summary>A secret or config replaces one with its source (as docker stack) or target (as Compose).</summary>
     /// <param name="folder">the base of relative targets</param>
     private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (lower, upper, _) =>
     {
@@ -171,10 +167,10 @@ internal static class FileMerge
     /// <param name="keyOf">a later item replaces earlier ones with the same key; null never matches</param>
     private static YamlList MergeByKey(YamlValue lower, YamlValue upper, Func<YamlValue, string?> keyOf)
     {
-        var later = ShortForms.List(upper).Items;
-        var keys = later.Select(keyOf).OfType<string>().ToHashSet(StringComparer.Ordinal);
+        var added = ShortForms.List(upper).Items;
+        var keys = added.Select(keyOf).OfType<string>().ToHashSet(StringComparer.Ordinal);
         var kept = ShortForms.List(lower).Items.Where(item => keyOf(item) is not { } key || !keys.Contains(key));
-        return new YamlList([.. kept, .. later], upper.Location);
+        return new YamlList([.. kept, .. added], upper.Location);
     }
 
     private static ShortPort PortOf(YamlValue port) => port switch

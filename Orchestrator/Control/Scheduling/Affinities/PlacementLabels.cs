@@ -41,9 +41,7 @@ public static class PlacementLabels
         .. OfLabels(spec, ClassicWhitelists).Concat(OfEntries(spec, WhitelistEntry)).Select(OfWhitelist),
     ];
 
-    /// <summary>
-    /// Converts a whitelist, <c>node==a|b</c>, to a constraint on exact node names. Key and operator are ignored.
-    /// </summary>
+    /// <summary>Converts <c>node==a|b</c> to a constraint on exact node names. Key and operator are ignored.</summary>
     private static string OfWhitelist(string text)
     {
         var equal = text.IndexOf("==", StringComparison.Ordinal);

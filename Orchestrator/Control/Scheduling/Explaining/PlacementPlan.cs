@@ -6,9 +6,7 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// <summary>A scheduling dry run for a service that has no tasks yet.</summary>
 /// <param name="Tasks">the number of simulated tasks, at most <see cref="MaxPlanTasks"/></param>
 /// <param name="Nodes">the nodes that get tasks, highest count first</param>
-/// <param name="Explanation">
-/// explains the first unplaceable task after all placements, or the first task if all fit
-/// </param>
+/// <param name="Explanation">for the first unplaceable task after all placements, or the first task if all fit</param>
 public sealed record PlacementPlan(
     int Tasks, int Placed, ImmutableArray<(Node Node, int Tasks)> Nodes, Explanation Explanation)
 {

@@ -1,8 +1,8 @@
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
-/// Decides whether the target node is better than the source for a task that is counted on neither. Compares the rank
-/// criteria in the scheduler's order and stops at the first difference.
+/// Decides whether rebalancing moves a task. Ranks both nodes without the task, in the scheduler's order: soft
+/// constraints, placement preferences, the service's task count, reservations. The first difference decides.
 /// </summary>
 /// <remarks>
 /// With the task on its source, a task count then differs by at least two, so the reverse move is never better.
@@ -10,21 +10,20 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// </remarks>
 internal static class MoveReason
 {
-    /// <summary>Shares must differ by this much, in millionths, after the move: each move costs a restart.</summary>
+    /// <summary>The target's reserved part must be this much lower, in millionths: a move costs a restart.</summary>
     private const long MinShareGain = 50_000;
 
-    private const double Percent = 10_000;
-
+    /// <param name="branches">task counts by the value of each placement preference, such as a zone</param>
     /// <param name="source">its usage already excludes the task</param>
     /// <param name="isShared">other tasks move with this one, so the effect on node load is unknown</param>
-    /// <param name="byLoad">for the usage strategy, replaces the criteria that come after the branches</param>
+    /// <param name="byLoad">for the usage strategy, replaces the criteria after the placement preferences</param>
     /// <returns>the reason for the move; null if the task should stay</returns>
     public static string? Of(
         GroupNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared,
         Func<string?>? byLoad)
     {
         var (from, to) = (group.RankOf(source), group.RankOf(target));
-        if (to.Failures > 0 || to.Unmet > from.Unmet)
+        if (to.Failures > 0 || to.Unmet > from.Unmet) // the service keeps failing there, or breaks more soft rules
             return null;
         var softGain = group.Request.UnmetSoftCount(source.Node) - group.Request.UnmetSoftCount(target.Node);
         if (softGain != 0)
@@ -58,10 +57,10 @@ internal static class MoveReason
             || (request.MemoryBytes > 0 && memory - targetMemory <= MinShareGain))
             return null;
         return request.NanoCpus > 0
-            ? $"{cpu / Percent:0}% of {Name(source)}'s CPUs are reserved; after the move, "
-                + $"{targetCpu / Percent:0}% of {Name(target)}'s"
-            : $"{memory / Percent:0}% of {Name(source)}'s memory is reserved; after the move, "
-                + $"{targetMemory / Percent:0}% of {Name(target)}'s";
+            ? $"{cpu / NodeRank.OnePercent:0}% of {Name(source)}'s CPUs are reserved; after the move, "
+                + $"{targetCpu / NodeRank.OnePercent:0}% of {Name(target)}'s"
+            : $"{memory / NodeRank.OnePercent:0}% of {Name(source)}'s memory is reserved; after the move, "
+                + $"{targetMemory / NodeRank.OnePercent:0}% of {Name(target)}'s";
     }
 
     private static string BranchName(GroupNodes group, Candidate candidate, int level) =>

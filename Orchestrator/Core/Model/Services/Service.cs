@@ -38,10 +38,10 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>Null unless the service is a job.</summary>
     [Key(11)] public JobStatus? Job { get; init; }
 
-    /// <summary>The virtual addresses of <c>primary.NAME</c>, one per network; empty without a role probe.</summary>
+    /// <summary>The addresses of <c>primary.NAME</c>, one per network; empty unless a probe finds a primary.</summary>
     [Key(12)] public ImmutableArray<NetworkAddress> PrimaryAddresses { get; init; } = [];
 
-    /// <summary>The update waits for these tasks, such as a migration, which its deployment found running.</summary>
+    /// <summary>Tasks, such as a migration, that ran when the stack was deployed. The update waits for them.</summary>
     [Key(13)] public ImmutableArray<TaskId> AwaitedTasks { get; init; } = [];
 
     /// <summary>The names of the routes that another service serves until this one is ready.</summary>
@@ -50,7 +50,7 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>Null unless the service still serves another one's <see cref="PendingRoutes"/>.</summary>
     [Key(15)] public FormerRoutes? FormerRoutes { get; init; }
 
-    /// <summary>The route scopes whose maintenance page was set manually; "" means the whole service.</summary>
+    /// <summary>The routes whose maintenance page was turned on manually; "" means the whole service.</summary>
     [Key(16)] public ImmutableArray<string> ManualMaintenance { get; init; } = [];
 
     public string Key => Id.Value;
@@ -74,10 +74,10 @@ public sealed record ServiceRevision : IStoreObject
 
     [Key(3)] public required ServiceSpec Spec { get; init; }
 
-    /// <summary>The author: a user's name, or <c>hook ID</c>. Empty in a cluster without users.</summary>
+    /// <summary>A user's name, or <c>hook ID</c> for a deploy webhook. Empty in a cluster without users.</summary>
     [Key(4)] public string Author { get; init; } = "";
 
-    /// <summary>Some nodes that ran the service before it was scaled to zero. Set after the creation.</summary>
+    /// <summary>Some nodes that have the service's images. Added when the service is scaled to zero.</summary>
     [Key(5)] public ImmutableArray<NodeId> FormerNodes { get; init; } = [];
 
     /// <summary>Only on the last revision of a removed service, while its tasks wait for their dependents.</summary>
@@ -93,7 +93,6 @@ public sealed record ServiceRevision : IStoreObject
     public static string KeyOf(ServiceId service, ulong number) => $"{service.Value}/{number:x16}";
 }
 
-/// <summary>The progress of a rolling update.</summary>
 [MessagePackObject]
 public sealed record UpdateStatus
 {
@@ -123,7 +122,7 @@ public sealed record UpdateStatus
     /// <summary>Not stored while version 0.4 or earlier must read the status. Read <see cref="Reason"/>.</summary>
     [Key(8)] public UpdateReason StoredReason { get; init; }
 
-    /// <summary>What the canary analysis waits for, without the counts. Only compared with the next value.</summary>
+    /// <summary>Why the canary analysis waits, without the message's counts. Only used to detect a change.</summary>
     [Key(9)] public string StoredWait { get; init; } = "";
 
     public UpdateReason Reason => StoredReason == UpdateReason.None ? ReleasedTexts.ReasonOf(this) : StoredReason;

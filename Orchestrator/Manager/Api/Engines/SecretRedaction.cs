@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Removes from an engine's responses the values that a container's <see cref="HiddenValues"/> name.</summary>
+/// <summary>Redacts from Docker's responses the secrets in a container's <see cref="HiddenValues"/> label.</summary>
 internal static class SecretRedaction
 {
     private const string Hidden = HiddenValues.Placeholder;

@@ -7,7 +7,7 @@ internal static class NetworkPrivileges
 {
     private static readonly Permission HostNetworking = new(Verb.Use, "host-namespace");
 
-    /// <summary>The engine's own networks belong to no namespace, and appear only in the default one.</summary>
+    /// <summary>Docker's local networks, such as bridge, have no namespace, and appear only in the default.</summary>
     public static bool MayReadEngine(Caller caller) => caller.Namespace == Namespaces.Default
         && (caller.Has(new Permission(Verb.Read, "engine")) || ControlsHosts(caller)
             || caller.Grants.Any(grant => grant.Role == AccessRole.WebUiViewer));

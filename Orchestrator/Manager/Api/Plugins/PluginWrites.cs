@@ -18,8 +18,26 @@ internal static class PluginWrites
     /// <exception cref="ApiException">the request is invalid, or the plugin could not run with the result</exception>
     public static PluginRecord Apply(PluginRecord old, PluginReport local, PluginUpdateDto request, bool enables)
     {
-        var values = request.Settings ?? StringMap.Empty;
         var next = enables ? old with { Enabled = true, Points = PointsOf(local) } : old;
+        var settings = MergeSettings(old, local, request);
+        next = next with
+        {
+            Settings = settings,
+            SecretSettings = [.. settings.Keys.Where(name => PluginSettings.IsSecret(local.Manifest, old, name))],
+            Timeout = request.Timeout is { } nanoseconds ? TimeoutOf(nanoseconds) : old.Timeout,
+            FailsOpen = request.OnFailure is { } text ? FailsOpen(text, local.Manifest?.Points, old) : old.FailsOpen,
+        };
+        // Only a new conflict is refused: the failure policy of a broken plugin must stay changeable.
+        if (next.Enabled && local.Manifest is { } manifest && PluginSettings.Conflict(manifest, next) is { } conflict
+            && (enables || PluginSettings.Conflict(manifest, old) is null))
+            throw ApiException.Bad($"plugin {old.Name}: {conflict}");
+        return next;
+    }
+
+    private static ImmutableSortedDictionary<string, string> MergeSettings(
+        PluginRecord old, PluginReport local, PluginUpdateDto request)
+    {
+        var values = request.Settings ?? StringMap.Empty;
         if (values.Count > 0 && PluginSettings.Undeclared(ManifestOf(local), values.Keys) is { } undeclared)
             throw ApiException.Bad($"plugin {old.Name}: {undeclared}");
         if (values.FirstOrDefault(pair => pair.Value is null).Key is { } empty)
@@ -33,18 +51,7 @@ internal static class PluginWrites
         var settings = old.Settings.RemoveRange(unset).SetItems(values);
         if (settings.Sum(pair => Encoding.UTF8.GetByteCount(pair.Key + pair.Value)) > MaxSettingsBytes)
             throw ApiException.Bad($"the settings of a plugin are limited to {MaxSettingsBytes / 1024} KiB in total");
-        next = next with
-        {
-            Settings = settings,
-            SecretSettings = [.. settings.Keys.Where(name => PluginSettings.IsSecret(local.Manifest, old, name))],
-            Timeout = request.Timeout is { } nanoseconds ? TimeoutOf(nanoseconds) : old.Timeout,
-            FailsOpen = request.OnFailure is { } text ? FailsOpen(text, local.Manifest?.Points, old) : old.FailsOpen,
-        };
-        // Only a new conflict is refused: the failure policy of a broken plugin must stay changeable.
-        if (next.Enabled && local.Manifest is { } manifest && PluginSettings.Conflict(manifest, next) is { } conflict
-            && (enables || PluginSettings.Conflict(manifest, old) is null))
-            throw ApiException.Bad($"plugin {old.Name}: {conflict}");
-        return next;
+        return settings;
     }
 
     /// <summary>Such a request bypasses a broken admission plugin, so no node's state may block it.</summary>

@@ -7,7 +7,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>The settings and certificates of all proxies, and which services depend on which objects. Pure.</summary>
+/// <summary>The settings and TLS certificates for all ingress proxies, updated incrementally. Pure.</summary>
 internal sealed record GatewayRoutes
 {
     private const string AnyDomain = "domain ";
@@ -23,10 +23,10 @@ internal sealed record GatewayRoutes
     /// <summary>The nodes that receive no routes and no certificates.</summary>
     public ImmutableHashSet<NodeId> Excluded { get; private init; } = [];
 
-    /// <summary>A reverse index. Each key is an element of <see cref="InputsOf"/> followed by a service id.</summary>
+    /// <summary>The services that use each host or secret, as <c>"host a.test SERVICE_ID"</c> to the id.</summary>
     private SortedMap<string> Dependents { get; init; } = SortedMap<string>.Empty;
 
-    /// <summary>Index keys for the stored objects from which the service's routes are derived.</summary>
+    /// <summary>The service's key prefixes in <see cref="Dependents"/>: any domain, each host, each secret.</summary>
     public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
         http is not { Routes.IsEmpty: false } ? [] :
         [

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>The pods of a Kubernetes workload keep running when its published ports change. Pure.</summary>
+/// <summary>Routing for services from Kubernetes manifests, whose tasks outlive a change of ports. Pure.</summary>
 internal static class WorkloadPorts
 {
     /// <summary>The ports that are forwarded to a task of an older revision; the first entry for a port wins.</summary>
@@ -10,14 +10,14 @@ internal static class WorkloadPorts
     {
         if (!WorkloadUpdates.AppliesTo(service.Spec))
             return state.SpecOf(task).Endpoint?.Ports ?? [];
-        // An update may change the program and its target port together.
+        // An update may change the image and its target port together, so old tasks keep the old ports until it ends.
         if (service.UpdateStatus is { From: { } before } and ({ IsInProgress: true } or { IsPaused: true })
             && state.Revision(service.Id, before)?.Spec.Endpoint is { } endpoint)
             return endpoint.Ports.AddRange(service.IngressPorts);
         return service.IngressPorts;
     }
 
-    /// <summary>Open connections through a port that has moved to another workload still need the routes.</summary>
+    /// <summary>A revision has published a port: its open connections need routes even after the port moves.</summary>
     public static bool MayHaveClients(StateSnapshot state, Service? service) =>
         service is not null && WorkloadUpdates.AppliesTo(service.Spec) && state.RevisionsOf(service.Id).Any(
             revision => revision.Spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true);

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Installs and removes the <see cref="ResolverRedirect"/> of containers.</summary>
+/// <summary>Installs and removes the nftables rules that send a container's DNS queries to the cluster's DNS.</summary>
 internal sealed class ContainerResolvers(
     NetworkPrograms programs, ClientNamespaces namespaces, HelperWork work, TimeProvider time)
 {
@@ -20,8 +20,8 @@ internal sealed class ContainerResolvers(
     private readonly ConcurrentDictionary<string, bool> _waiting = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// From version 28 on, and for a running container, the engine has created the namespace by now. Otherwise it does
-    /// so after this call returns, without another call.
+    /// Handles the network driver's Join call. Docker before 28 creates a new container's namespace only after this
+    /// call returns, and sends no further call, so the rules are then installed by polling.
     /// </summary>
     /// <param name="sandbox">path of the container's network namespace</param>
     /// <exception cref="NetworkException">the rules cannot be installed</exception>

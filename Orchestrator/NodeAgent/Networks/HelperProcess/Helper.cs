@@ -10,16 +10,13 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
 /// <summary>
-/// The daemon's small helper process, <c>swarmnet network-helper …</c>. It serves the engine's network driver and the
-/// cluster's DNS. It outlives the daemon, because the engine would hang and DNS would fail without it. It also
-/// restarts the proxy.
+/// A separate process, <c>swarmnet network-helper …</c>, that serves the Docker network plugin and the cluster's DNS,
+/// and restarts the proxy. It outlives the daemon, because the engine would hang and DNS would fail without it.
 /// </summary>
 public sealed class Helper
 {
-    /// <summary>The interval for checking whether this helper is still needed.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>The time that in-flight requests get at shutdown.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(8);
 
     private readonly HelperOptions _options;
@@ -66,17 +63,8 @@ public sealed class Helper
             end.CancelSoon();
         });
 
-        var random = new Randomness();
         var names = new HelperFile<DnsTable>(_options.NamesFile, new DnsTable(), DnsTable.Read, _log);
-        var servers = new HelperFile<ImmutableArray<IPEndPoint>>(
-            _options.Resolvers, DnsServers.Default, DnsServers.Read, _log);
-        var engine = _options.Plugin.Length > 0
-            ? new HelperFile<DnsConfig>(HostDns.EnginePath(_options.Resolvers), new(), HostDns.ReadEngine, _log)
-            : null;
-        var upstreams = new DnsUpstreams(new DnsForwarder(servers, random, _time), engine);
-        var namespaces = new ClientNamespaces(_options.NamesFile);
-        var dns = new DnsServer(
-            sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, random, _time);
+        var dns = CreateDnsServer(names);
         using var connector = new Connector(new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
         using (var datagrams = HelperSockets.OpenDns(_options.Router, SocketType.Dgram))
         using (var streams = HelperSockets.OpenDns(_options.Router, SocketType.Stream))
@@ -91,6 +79,7 @@ public sealed class Helper
             ];
             if (plugin is not null)
                 loops.Add(new PluginServer(Calls(connector, names), _work, _time).RunAsync(plugin, end.Token));
+            // The previous helper is stopped only now that this one listens.
             await HelperLauncher.StopAsync(HelperRecord.Load(_options.RecordFile), _time);
             _self.Save(_options.RecordFile);
             _log.Write("serves");
@@ -109,7 +98,20 @@ public sealed class Helper
         _log.Write("ends");
     }
 
-    /// <summary>Completes when another helper has taken over, or the node has left its cluster.</summary>
+    private DnsServer CreateDnsServer(HelperFile<DnsTable> names)
+    {
+        var random = new Randomness();
+        var servers = new HelperFile<ImmutableArray<IPEndPoint>>(
+            _options.Resolvers, DnsServers.Default, DnsServers.Read, _log);
+        var engine = _options.Plugin.Length > 0
+            ? new HelperFile<DnsConfig>(HostDns.EnginePath(_options.Resolvers), new(), HostDns.ReadEngine, _log)
+            : null;
+        var upstreams = new DnsUpstreams(new DnsForwarder(servers, random, _time), engine);
+        var namespaces = new ClientNamespaces(_options.NamesFile);
+        return new(sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, random, _time);
+    }
+
+    /// <summary>Completes when the PID file names another helper, or is deleted as the node leaves.</summary>
     private async Task UntilReplacedAsync(CancellationToken ct)
     {
         using var timer = new PeriodicTimer(CheckInterval, _time);

@@ -3,11 +3,11 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <param name="Entries">all with the same name and ID</param>
-/// <param name="Names">to remove from the engine, in this order</param>
+/// <param name="Entries">swarmnet's records of the image, all with the same name and ID</param>
+/// <param name="Names">the tags, digests or ID to remove from the engine, in this order</param>
 internal sealed record UnusedImage(ImmutableArray<ImageRecord> Entries, ImmutableArray<string> Names);
 
-/// <summary>Decides which of the images that swarmnet pulled or pushed may be removed. Pure.</summary>
+/// <summary>Image garbage collection. Considers only images that swarmnet pulled or a client pushed. Pure.</summary>
 internal static class UnusedImages
 {
     private const string Algorithm = "sha256:";
@@ -49,7 +49,7 @@ internal static class UnusedImages
         ImageRecord[] entries, string[] tags, IReadOnlyList<ImageRecord> tracked)
     {
         var (name, id) = (entries[0].Name, entries[0].Id);
-        if (entries[0].Pushed.Length > 0)
+        if (entries[0].Pushed.Length > 0) // of a pushed image, remove only the tags that swarmnet set
             return [.. entries.Where(entry => entry.OwnsTag).Select(entry => entry.Tag).Append(name).Intersect(tags)];
         if (tags.Any(tag => !tracked.Any(entry => entry.Id == id && (entry.Name == tag || entry.Tag == tag))))
             return []; // the host has tagged the pulled image for its own use

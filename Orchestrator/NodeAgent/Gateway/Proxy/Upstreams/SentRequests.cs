@@ -3,14 +3,14 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>
-/// Whether HttpClient has written a request. It silently repeats one whose connection closes, so a request that has
-/// crashed its task fails with a refused connection, like one that no task has seen.
+/// Records whether HttpClient has written a request. HttpClient silently retries when a connection closes, so a request
+/// that crashed its task ends with "connection refused", just like one that was never sent and is safe to retry.
 /// </summary>
 internal static class SentRequests
 {
     private static readonly HttpRequestOptionsKey<string> Sent = new("sent");
 
-    /// <summary>HttpClient calls this for each header, and only once it has a connection.</summary>
+    /// <summary>Used as a send hook: HttpClient calls it for each header, and only once it has a connection.</summary>
     public static Encoding SelectEncoding(string header, HttpRequestMessage request)
     {
         // Every forwarded request has this header.
