@@ -41,7 +41,6 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
         }
     }
 
-    /// <summary>Saves whenever something has changed, and once more at the end.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         try

@@ -22,7 +22,6 @@ internal static class BatchRun
         return exitCode;
     }
 
-    /// <summary>Also prints each argument for which the action succeeds.</summary>
     public static Task<int> EchoEachAsync(Invocation run, Func<string, Task> action) => EachAsync(run, async name =>
     {
         await action(name);

@@ -13,7 +13,6 @@ internal static class ApiQuery
     public static (string Name, string? Value) Version(ulong index) =>
         ("version", index.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Appends the parameters that have a value.</summary>
     public static string With(string path, params (string Name, string? Value)[] parameters)
     {
         var text = new StringBuilder(path);

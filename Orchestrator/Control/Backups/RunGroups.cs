@@ -4,15 +4,15 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Consistency groups: the backups or restores (runs) of volumes that the same tasks use (siblings) start and end
-/// together. Each snapshot lists the other volumes of its group as its partners. Pure.
+/// Consistency groups: volumes that the same tasks write to (siblings) are backed up or restored together, with one run
+/// for each volume. A snapshot's partners are the other volumes of its group. Pure.
 /// </summary>
 public static class RunGroups
 {
-    /// <summary>Each snapshot names its partners in tags.</summary>
+    /// <summary>Limited because each snapshot has its partners' names in its tags.</summary>
     public const int MaxVolumes = 100;
 
-    /// <returns>the first run, and then the others; only the run itself if it has no group</returns>
+    /// <returns>the run that started the group, then the others; only the run itself if it has no group</returns>
     public static BackupRun[] RunsOf(StateSnapshot state, BackupRun run) => run.Group.Length == 0 ? [run] :
     [
         .. state.All(StoredKinds.BackupRuns).Values.Where(other => other.Group == run.Group)
@@ -39,22 +39,25 @@ public static class RunGroups
         // Partners come from the repository, because a restored cluster state lacks the later runs.
         var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
             .ToArray();
+        // If no service mounts these volumes, the partners that are also unmounted stand in for the siblings.
         var ofRemovedService = names.Any(IsMounted) ? [] : partners.Where(name => !IsMounted(name));
         return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)
-            .FirstOrDefault(name => CanJoin(name) && WasInSet(name));
+            .FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
 
         bool IsMounted(string name) => siblings.ServicesOf(name).Any();
 
-        bool CanJoin(string name) => catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
+        // Only backups that stop the tasks form groups, and only for volumes that are on at most one node.
+        bool CanJoinGroup(string name) =>
+            catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
             && BackupCatalog.ActiveCopies(state, ns, name).Length <= 1;
 
-        bool WasInSet(string name) => partners.Contains(name)
+        bool WasInGroup(string name) => partners.Contains(name)
             || catalog.BackupsOf(ns, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 });
     }
 
     /// <summary>
-    /// The runs that start with a queued one. A backup that stops the tasks takes in the queued backups of their other
-    /// volumes, and adds those that are missing. The result is not stored yet.
+    /// The group that starts with a queued run; not stored yet. A backup that stops the tasks also covers the siblings:
+    /// it uses their queued backups, or creates new ones.
     /// </summary>
     public static BackupRun[] Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {

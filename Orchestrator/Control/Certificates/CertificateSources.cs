@@ -16,7 +16,7 @@ public static class CertificateSources
         state.All(StoredKinds.Acme).GetValueOrDefault(AcmeSettings.OnlyKey) ?? AcmeSettings.Default;
 
     /// <param name="ns">the namespace in its stored form</param>
-    /// <returns>why the host must not be sent to the directory, or null</returns>
+    /// <returns>why no certificate may be ordered for the host from the ACME CA, or null</returns>
     public static string? AcmeRefusal(AcmeSettings settings, string host, string ns) =>
         DnsRefusal(settings, host, ns) ?? (IsRefusedByCa(settings, host)
             ? $"Let's Encrypt issues no certificate for the private or reserved name {host}: use --domain-tls auto, "
@@ -24,8 +24,8 @@ public static class CertificateSources
             : null);
 
     /// <summary>
-    /// A namespace that a DNS domain does not allow cannot use HTTP-01 there either: all namespaces share an account,
-    /// and the CA reuses its validations.
+    /// A DNS domain is a zone with DNS-01 credentials and a list of allowed namespaces. Other namespaces cannot use
+    /// HTTP-01 there either: all namespaces share an ACME account, and the CA reuses its validations.
     /// </summary>
     /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why the namespace may neither order nor serve an ACME certificate for the host, or null</returns>
@@ -40,7 +40,7 @@ public static class CertificateSources
             + "or provide a certificate with --domain-certificate SECRET";
     }
 
-    /// <summary>The hosts of all namespaces that would lose their certificate under the new DNS domains.</summary>
+    /// <summary>The hosts of all namespaces that lose their ACME access, or switch to ACME without access.</summary>
     public static IEnumerable<(Service Service, string Host)> RefusedBy(StateSnapshot state, AcmeSettings next) =>
         from service in state.Unscoped.Services.Values
         from host in HostsOf(service.Spec)
@@ -50,7 +50,7 @@ public static class CertificateSources
             : Of(state.Unscoped, next, service.Spec, host) == CertificateSource.Acme
         select (service, host);
 
-    /// <returns>why the staging CA must not replace the row's certificate, or null</returns>
+    /// <returns>why the staging CA must not replace the host's stored certificate, or null</returns>
     public static string? StagingRefusal(AcmeSettings settings, DomainCertificate row, DateTimeOffset now) =>
         settings.DirectoryUrl == AcmeSettings.LetsEncryptStaging
         && row.Current is { Source: not CertificateSource.Internal, Origin: not AcmeSettings.LetsEncryptStaging } kept

@@ -24,7 +24,6 @@ public enum CertificateState
     Unused,
 }
 
-/// <summary>The public information about a host's certificate.</summary>
 public sealed record CertificateStatus(string Host, CertificateState State)
 {
     public CertificateSource Source { get; init; }

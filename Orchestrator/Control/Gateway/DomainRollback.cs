@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// A rollback of tasks keeps the service's later labels. This restores the access rules and paths of the earlier tasks,
-/// and those options for domains, the mesh and network policies that cannot work with them. Pure.
+/// A rollback of tasks keeps the service's current labels, but the gateway's options must fit the earlier tasks. This
+/// restores their ports, paths and access rules, and further options only if the current ones cannot work. Pure.
 /// </summary>
 internal static class DomainRollback
 {
@@ -16,7 +16,8 @@ internal static class DomainRollback
     {
         if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsPolicy(label)))
             return merged;
-        // Labels change without new tasks, so use the last spec of those tasks, and for routes the last with domains.
+        // Labels can change without new tasks, so several specs share the template. "last" is the newest of them,
+        // and "routed" the newest that has domains.
         var template = TemplateIdentity.Canonical(tasks.Spec);
         var last = state.RevisionsOf(tasks.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
@@ -38,17 +39,25 @@ internal static class DomainRollback
     /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
     private static ServiceSpec WithPorts(ServiceSpec spec, ServiceSpec last)
     {
-        var domains = GatewayOptions.Domains;
-        var hasDomains = domains.IsSet(last) && domains.IsSet(spec);
+        var hasDomains = GatewayOptions.Domains.IsSet(last) && GatewayOptions.Domains.IsSet(spec);
         if (hasDomains || (HttpOptions.Ports.IsSet(last) && HttpOptions.Ports.IsSet(spec)))
             spec = WithLabels(spec, last, label => label == HttpOptions.Ports.Label);
         if (!hasDomains)
             return spec;
         spec = WithLabels(
             spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
-        var items = RouteOptions.Scoped.Of(spec).RemoveAll(IsBackendTls);
+        var items = RouteOptions.Scoped.Of(spec).RemoveAll(IsBackendTls); // the options of single hosts and paths
         if (items.Length < RouteOptions.Scoped.Of(spec).Length || RouteOptions.Scoped.Of(last).Any(IsBackendTls))
             spec = ScopedOptions.WithItems(spec, items.Concat(RouteOptions.Scoped.Of(last).Where(IsBackendTls)));
+        return WithRoutePorts(spec, last);
+
+        static bool IsBackendTls(ScopedOption item) => item.Option == RouteOptions.BackendTls;
+    }
+
+    /// <summary>Gives each route (<c>HOST/PATH=PORT</c>) the port that it, or its counterpart, had before.</summary>
+    private static ServiceSpec WithRoutePorts(ServiceSpec spec, ServiceSpec last)
+    {
+        var domains = GatewayOptions.Domains;
         var earlier = ItemsOf(last).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
         var routes = ItemsOf(spec);
         var restored = Array.ConvertAll(
@@ -69,10 +78,9 @@ internal static class DomainRollback
                 return item;
             return old.Port > 0 ? $"{name}={old.Port}" : name;
         }
-
-        static bool IsBackendTls(ScopedOption item) => item.Option == RouteOptions.BackendTls;
     }
 
+    /// <summary>The proxy options are valid, and do not add the ingress network to tasks that lacked it.</summary>
     private static bool CanBeServed(StateSnapshot state, ServiceSpec spec, ServiceSpec last) =>
         GatewayRules.Problem(spec) is null && RouteAdmission.NetworkProblem(state, spec) is null
         && (!GatewayOptions.ChangesNetworks(spec) || GatewayOptions.ChangesNetworks(last));

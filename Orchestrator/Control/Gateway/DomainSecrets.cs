@@ -3,10 +3,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>The secrets that domains name. Unlike those of tasks, they always mean the current version. Pure.</summary>
+/// <summary>The secrets in a service's domain options. Unlike a task's, they use the current version. Pure.</summary>
 public static class DomainSecrets
 {
-    /// <summary>Includes the configs of <see cref="DomainPages"/>.</summary>
+    /// <summary>Includes the configs with error and maintenance pages.</summary>
     public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec)
         ? GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<TaskFile>()
             .Concat(DomainPages.Of(state, spec))

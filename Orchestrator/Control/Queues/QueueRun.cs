@@ -5,15 +5,15 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// Orders one scheduling decision while queues are enabled: nominated tasks (for which others were preempted), then
-/// replacements in updates, then batches from the queues by weighted dominant resource fairness. A hold reserves a node
-/// for a large task. A queue above its guarantee is borrowing.
+/// Orders one scheduling decision while queues (one per namespace) are enabled: nominated tasks (for which others were
+/// preempted), then replacements in updates, then batches from the queues by weighted dominant resource fairness.
+/// A queue above its guarantee is borrowing. A hold reserves a node for a large task, so small ones cannot starve it.
 /// </summary>
 internal sealed class QueueRun
 {
     /// <summary>
-    /// Every batch reads the service's placements again. A batch therefore has at least this fraction of the tasks that
-    /// its group has had in the decision, which keeps the cost linear.
+    /// Every batch reads the service's placements again. To keep the cost linear, a batch has at least 1/32 as many
+    /// tasks as the earlier batches of its group together.
     /// </summary>
     private const int BatchDivisor = 32;
 
@@ -29,7 +29,7 @@ internal sealed class QueueRun
     private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
     private readonly Dictionary<QueueShare, TaskGroup> _held = [];
 
-    /// <summary>Queues whose hold comes before the borrowing of other queues, and has not been served yet.</summary>
+    /// <summary>Queues within their fair share whose hold is pending. It goes before other queues borrow.</summary>
     private readonly List<QueueShare> _holdsDue = [];
 
     private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _oldest = [];
@@ -76,7 +76,7 @@ internal sealed class QueueRun
             _run.WakeAt(deadline);
     }
 
-    /// <summary>Sorts the group's tasks by category, and adds each part to the list for its category.</summary>
+    /// <summary>Sorts the group's range of the task array by category, and adds each part to its list.</summary>
     private void Split(TaskGroup group, List<TaskGroup> nominated, List<TaskGroup> replacing)
     {
         var queue = _shares.Of(group.Request.Spec.Namespace);
@@ -116,7 +116,7 @@ internal sealed class QueueRun
         return TakesOver(task, group) ? Category.Replacing : Category.Queued;
     }
 
-    /// <summary>An update stopped the slot's task for this one, which reserves no more than that.</summary>
+    /// <summary>An update stopped the slot's previous task, and this one needs no more resources than it had.</summary>
     private bool TakesOver(ServiceTask task, TaskGroup group)
     {
         if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old)
@@ -130,6 +130,7 @@ internal sealed class QueueRun
             .All(need => freed.Any(item => item.Resource == need.Resource && item.Amount >= need.Amount));
     }
 
+    /// <param name="sign">+1 counts the task in the usage of its nominated node; -1 undoes that</param>
     private void SetAside(TaskGroup nominee, int sign)
     {
         if (_run.Table.Find(_tasks[nominee.From].Nomination!.Node.Value) is not { } node)
@@ -150,7 +151,7 @@ internal sealed class QueueRun
         }
         while (backlogs.TryDequeue(out var backlog, out var order))
         {
-            // A hold that was served meanwhile has raised the queue's share.
+            // The order is outdated if a hold has raised the queue's share meanwhile. Then only requeue the backlog.
             if (order == backlog.Order(0) && !ServeHoldsBefore(backlog, order.Rank))
                 PlaceBatch(backlog, order.Rank, backlogs.TryPeek(out _, out var next) ? next : null);
             if (backlog.HasTasks)
@@ -158,7 +159,8 @@ internal sealed class QueueRun
         }
     }
 
-    /// <returns>whether a hold had to be served first</returns>
+    /// <summary>The queue's own hold goes first unless its priority is lower; others' go before borrowing.</summary>
+    /// <returns>whether a hold went before the backlog's next batch</returns>
     private bool ServeHoldsBefore(Backlog backlog, QueueRank rank)
     {
         QueueShare? due = null;
@@ -196,7 +198,7 @@ internal sealed class QueueRun
             backlog.Advance(count); // each of these tasks has its own nodes
         else
         {
-            for (var at = end; at < head.To; at++)
+            for (var at = end; at < head.To; at++) // the remaining tasks are identical, so they cannot fit either
                 _run.Refuse(at, reason);
             backlog.Advance(head.To - head.From);
         }
@@ -205,7 +207,8 @@ internal sealed class QueueRun
     private static bool StillRanksFirst(BatchOrder order, QueueRank rank, BatchOrder? rival) =>
         order.Rank.IsBorrowing == rank.IsBorrowing && (rival is not { } other || order.CompareTo(other) < 0);
 
-    /// <returns>whether capacity was set aside for the last of these tasks</returns>
+    /// <summary>Places the tasks. Those that fit nowhere may claim capacity by preemption or with a hold.</summary>
+    /// <returns>whether the last task that did not fit got such a claim</returns>
     private bool Serve(TaskGroup batch, bool isReplacement = false)
     {
         var (queue, demand) = (_shares.Of(batch.Request.Spec.Namespace), Demand.Of(batch.Request.Spec));
@@ -256,7 +259,7 @@ internal sealed class QueueRun
 
         public bool HasTasks => Head.From < Head.To;
 
-        /// <param name="earlier">tasks of the head that are assumed to be placed</param>
+        /// <param name="earlier">the number of tasks of <see cref="Head"/> to count as already placed</param>
         public BatchOrder Order(int earlier) => new(Queue.RankFor(_demand, earlier), Head.Since, Head.From);
 
         public void Advance(int tasks)

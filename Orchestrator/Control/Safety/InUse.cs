@@ -51,7 +51,6 @@ public sealed class InUse(StateSnapshot state)
     public IEnumerable<Service> ServicesOf(TaskFile file) => Specs.Where(use => SpecReferences.Include(use.Spec, file))
         .Select(use => use.Service).DistinctBy(service => service.Id);
 
-    /// <summary>Whether a service, a backup or a DNS provider uses the file.</summary>
     public bool IsUsed(TaskFile file) => ServicesOf(file).Any() || DnsDomainsOf(file).Any()
         || BackupPolicyOf(file) is not null || BackupRunOf(file) is not null;
 

@@ -49,7 +49,6 @@ public sealed class SchedulingRequest
                 && state.Network(new(attachment.Network))?.IsVisibleIn(spec.Namespace) != true)?.Network;
     }
 
-    /// <summary>The request for the service's current template.</summary>
     public static SchedulingRequest Of(Service service, StateSnapshot state) => new(
         service.Id, service.TemplateRevision, state.Revision(service.Id, service.TemplateRevision)!.Spec, state);
 
@@ -79,9 +78,7 @@ public sealed class SchedulingRequest
 
     public bool ReservesNothing => NanoCpus == 0 && MemoryBytes == 0 && Generic.IsEmpty;
 
-    /// <summary>
-    /// The API rejects invalid expressions. One that is stored anyway is null here, and matches no node.
-    /// </summary>
+    /// <summary>The API rejects invalid expressions. One that is stored anyway is null, and matches no node.</summary>
     public ImmutableArray<Constraint?> Constraints { get; }
 
     public ImmutableArray<Constraint> SoftConstraints { get; }
@@ -98,7 +95,6 @@ public sealed class SchedulingRequest
     /// <summary>Networks on which each task needs an address.</summary>
     public ImmutableArray<SwarmNetwork> Networks { get; }
 
-    /// <summary>The first encrypted network, or null.</summary>
     public SwarmNetwork? EncryptedNetwork { get; }
 
     /// <summary>The ID of a network that was removed or unshared since the tasks were created, or null.</summary>
@@ -110,6 +106,7 @@ public sealed class SchedulingRequest
     /// <summary>The features that the node's agent must support.</summary>
     public AgentAbilities Needs { get; }
 
+    /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
     public bool HasPodFieldsInFiles { get; }
 
     public HostRestrictions Restrictions { get; }
@@ -118,13 +115,12 @@ public sealed class SchedulingRequest
 
     public ImmutableArray<Dependency> Dependencies { get; }
 
-    /// <summary>The spread preferences, outermost first.</summary>
+    /// <summary>The node attributes to spread over, as in Docker's <c>--placement-pref</c>; outermost first.</summary>
     public ImmutableArray<NodeAttribute> Branches { get; }
 
     /// <param name="level">an index into <see cref="Branches"/></param>
     public string BranchOf(Node node, int level) => Branches[level].ValueOf(node) ?? "";
 
-    /// <summary>The number of soft constraints that the node violates.</summary>
     public int UnmetSoftCount(Node node)
     {
         var unmet = 0;
@@ -133,7 +129,7 @@ public sealed class SchedulingRequest
         return unmet;
     }
 
-    /// <summary>Requests with equal keys have the same node requirements, apart from group-specific ones.</summary>
+    /// <summary>Requests with equal keys have the same general requirements, and share a ranked node pool.</summary>
     internal PoolKey PoolKey
     {
         get

@@ -33,7 +33,8 @@ public static class Restarts
     public static RestartRecord? Next(ServiceTask ended, RestartPolicy? policy)
     {
         var condition = policy?.Condition ?? RestartCondition.Any;
-        if (ended.Run > 0 && condition == RestartCondition.Any)
+        var isJob = ended.Run > 0;
+        if (isJob && condition == RestartCondition.Any)
             condition = RestartCondition.OnFailure; // a job must be able to complete
         var succeeded = ended.Status.State == TaskState.Complete;
         if (condition == RestartCondition.None || (condition == RestartCondition.OnFailure && succeeded))
@@ -52,16 +53,16 @@ public static class Restarts
         {
             Replaces = ended.Id,
             NotBefore = end + wait,
-            Failures = failures,
+            Failures = failures, // consecutive ones, for the backoff
             Attempts = attempts.Add(end),
-            Failed = ended.Run == 0 ? 0 : (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1,
+            Failed = isJob ? (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1 : 0, // the total in this job run
         };
     }
 
     private static int ConsecutiveFailures(ServiceTask ended) =>
         RanStably(ended) ? 1 : (ended.Restart?.Failures ?? 0) + 1;
 
-    /// <summary>Uses no attempt and no backoff. A minimum interval prevents a loop while a host shuts down.</summary>
+    /// <summary>Not a failure: no attempt, no backoff. A minimum interval avoids a loop in a host shutdown.</summary>
     private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
     {
         var isRepeated = end < (ended.RunningSince ?? end) + MinAfterSuccess;
@@ -76,9 +77,7 @@ public static class Restarts
     /// <summary>Enforces a minimum delay, so that a task that exits at once does not cause a busy loop.</summary>
     private static TimeSpan AfterSuccess(TimeSpan delay) => delay > MinAfterSuccess ? delay : MinAfterSuccess;
 
-    /// <summary>
-    /// An attempt limit with a window gets no backoff: it stops a crash loop only at the configured restart rate.
-    /// </summary>
+    /// <summary>Such a policy gets no backoff, because slower restarts might never reach its attempt limit.</summary>
     private static bool IsBounded(RestartPolicy? policy) =>
         policy is { MaxAttempts: > 0, Window: { } window } && window > TimeSpan.Zero;
 

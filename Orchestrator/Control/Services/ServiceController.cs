@@ -39,6 +39,7 @@ public sealed class ServiceController : IController
         _ => [],
     };
 
+    /// <returns>the task's service; null if the change needs no reconciliation</returns>
     private static ServiceId? Affected(ServiceTask? task, ServiceTask? old) =>
         task is not null && old is not null && IsStillRunning(task, old) ? null : (task ?? old)?.ServiceId;
 
@@ -46,19 +47,19 @@ public sealed class ServiceController : IController
     private static bool IsStillRunning(ServiceTask task, ServiceTask old) =>
         task.Status.State == TaskState.Running && old.Status.State == TaskState.Running
         && task.Status.Error == old.Status.Error && task.Status.AwaitsMinReady == old.Status.AwaitsMinReady
-        // Grant, addresses and restart record do not change after creation or assignment.
+        // Ignores the grant (allocated resources), addresses and restart record, which are fixed once assigned.
         && task == old with
         {
             Meta = task.Meta, Status = task.Status, Grant = task.Grant, Addresses = task.Addresses,
             Restart = task.Restart,
         };
 
-    /// <summary>The global services, if the task ended on a drained node: their tasks leave that node last.</summary>
+    /// <summary>The global services, if the task ended on a draining node: their tasks stop after all others.</summary>
     private IReadOnlyCollection<string> LeavingAfter(string key, StateSnapshot now, StateSnapshot before)
     {
         if (_index.PerNode.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
             return [];
-        // Includes a task that stayed during the drain: it ends before its volume has left the node.
+        // Includes a task that had to stay for its volume: it ends before the volume has left the node.
         return (task ?? before.Tasks[key]).NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain
             ? _index.PerNode
             : [];

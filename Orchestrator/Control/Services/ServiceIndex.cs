@@ -14,7 +14,7 @@ internal sealed class ServiceIndex
     /// <summary>Global services and global jobs.</summary>
     public IReadOnlyCollection<string> PerNode => _perNode;
 
-    /// <summary>Services whose tasks may wait for this one.</summary>
+    /// <summary>The services that name this one as a dependency, as with Compose's <c>depends_on</c>.</summary>
     public IEnumerable<string> WaitingFor(Service? service)
     {
         if (_waiting.Count == 0 || service is null)

@@ -20,6 +20,7 @@ public sealed class UsageAggregator
 
     public UsageAggregator(StateSnapshot state) => ChoosePeriod(state);
 
+    /// <summary>The interval at which nodes should report.</summary>
     public TimeSpan Period { get; private set; }
 
     public void Add(ReceivedUsage received)
@@ -39,7 +40,7 @@ public sealed class UsageAggregator
             if (elapsed - entry.Elapsed > StalePeriods * (entry.Period > Period ? entry.Period : Period)
                 || state.Node(node) is not { IsDown: false })
                 _nodes.Remove(node);
-        if (!(elapsed - _typicalAt < Period))
+        if (_typicalAt is null || elapsed - _typicalAt >= Period)
         {
             _typical.Update(_nodes.Values.Select(entry => entry.Sample), state, Period, elapsed);
             _typicalAt = elapsed;
@@ -79,7 +80,7 @@ public sealed class UsageAggregator
         });
     }
 
-    /// <summary>Not awaited: nodes before 0.3 (no proxy), and down nodes, which would prevent scaling down.</summary>
+    /// <summary>Nodes that are down or predate 0.3 (no proxy) need no report: they would block scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
         : node.IsDown || (node.Description.Abilities & (AgentAbilities.Gateway | AgentAbilities.UsageReports)) == 0;

@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>The labels of secrets and configs that swarmnet reads.</summary>
 public static class FileLabels
 {
     /// <summary>With the value <c>true</c>, the data may be empty.</summary>

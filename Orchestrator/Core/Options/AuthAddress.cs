@@ -2,9 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The URL of an authentication service. It can name only a service of the cluster.</summary>
+/// <summary>The URL for forward authentication, as in Traefik. It can name only a service of the cluster.</summary>
 /// <param name="Namespace">null for that of the protected service</param>
-/// <param name="IsServiceName">the name is the DNS name of a service name, as for a Kubernetes Service</param>
+/// <param name="IsServiceName">the URL has the <c>.svc</c> form, which names a Kubernetes Service</param>
 public sealed partial record AuthAddress(string Url, string Name, string? Namespace, bool IsServiceName, int Port)
 {
     private const int MaxLength = 2048;

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Security;
 
 /// <summary>
 /// The phases of a CA rotation: all nodes trust the new CA, then all get its certificates, then the old CA is dropped.
-/// Down nodes are skipped, and recover with <see cref="CaCatchUp"/>. A succession is a new CA, signed by the old one.
+/// Down nodes catch up later (<see cref="CaCatchUp"/>) by the successions: each new CA, signed by its predecessor.
 /// </summary>
 public static class CaRotations
 {

@@ -26,13 +26,11 @@ public sealed class ClusterConnector
     {
         var current = identity.Current;
         if (clock.GetUtcNow() > current.Validity.NotAfter)
-        {
             throw new PeerException(
                 PeerProblem.OwnCertificateExpired,
                 $"this node's certificate expired at {Validity.Text(current.Validity.NotAfter)}, and the time on this "
                 + $"host is {Validity.Text(clock.GetUtcNow())}: correct the clock if it is wrong, or leave the cluster "
                 + "and join again");
-        }
         return TlsPolicy.ForClient(current, clock, refused);
     });
 

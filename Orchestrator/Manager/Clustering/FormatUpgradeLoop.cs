@@ -6,8 +6,8 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Raises the cluster's format version once all managers are upgraded. Runs for one term.</summary>
-/// <param name="node">is the leader while the loop runs</param>
+/// <summary>Raises the cluster's format version ("level" in messages) once all managers are upgraded.</summary>
+/// <param name="node">is the leader while the loop runs, which is for one term</param>
 /// <param name="proposer">valid only during that term; accepts every format</param>
 /// <param name="migrate">creates the transaction that migrates a state to a format</param>
 internal sealed partial class FormatUpgradeLoop(

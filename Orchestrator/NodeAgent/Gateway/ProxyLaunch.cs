@@ -61,10 +61,7 @@ internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<
 
     private string Text() => string.Join('\0', [Binary, Router, .. Arguments]);
 
-    /// <summary>
-    /// Always true for the native binary. A development build loads assemblies on demand, so it must remain root if
-    /// they are in a private directory.
-    /// </summary>
+    /// <summary>False only for a development build whose assemblies, loaded on demand, are not public.</summary>
     private static bool CanRunUnprivileged(string binary) => !File.Exists($"{binary}.dll")
         || (IsPublic($"{binary}.dll")
             && IsPublic(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "System.Private.CoreLib.dll")));

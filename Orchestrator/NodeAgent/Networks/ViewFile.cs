@@ -3,8 +3,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
-/// Saves the network view, for a host that boots while no manager is reachable. It is written periodically and may be
-/// stale. It holds the gateway's private keys, so autolock encrypts it.
+/// Saves the node's view of the cluster's networks, for a host that boots while no manager is reachable. It is written
+/// periodically and may be stale. It holds the gateway's private keys, so autolock encrypts it.
 /// </summary>
 internal sealed class ViewFile(NodeNetworkSettings settings)
 {
@@ -27,7 +27,7 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
         }
     }
 
-    /// <summary>Certificates and access rules of domains are saved at once, unlike the tasks.</summary>
+    /// <summary>Whether certificates or gateway rules changed. Unlike task changes, they are saved at once.</summary>
     internal bool IsUrgent(NetworkView view) => !ReferenceEquals(view.Certificates, _attempted.Certificates)
         || !ReferenceEquals(view.Proxy, _attempted.Proxy)
         || (!ReferenceEquals(view.Services, _attempted.Services) && !HttpOf(view).SequenceEqual(HttpOf(_attempted)));

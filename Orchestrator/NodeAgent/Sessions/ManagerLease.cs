@@ -82,7 +82,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
         }
     }
 
-    /// <summary>Makes a renewal due now, because one sent too early may get no response.</summary>
+    /// <summary>Makes a renewal due now. One sent before the node counted as ready may get no response.</summary>
     public void RenewNow()
     {
         lock (_lock)

@@ -5,7 +5,6 @@ namespace Orchestrator.Client.Commands.Secrets;
 
 internal static class TaskFileInspect
 {
-    /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind) => new(
         $"{kind.Name} inspect", Summary(kind), (run, ct) => InspectRun.ShowAsync(
             run,

@@ -8,12 +8,12 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Omits <c>privileged</c>, <c>devices</c> and <c>pid</c> for services from versions before 0.3, which ignored these
-/// keys, while no node allows them. Applying them would replace running tasks by tasks that cannot be placed.
+/// Versions before 0.3 ignored the Compose keys <c>privileged</c>, <c>devices</c> and <c>pid</c>. Their services stay
+/// without them while no node allows that host access, or running tasks would be replaced by unschedulable ones.
 /// </summary>
 internal static class LegacyHostAccess
 {
-    /// <summary>The Compose key and the label for each value of the daemon's setting.</summary>
+    /// <summary>The Compose key and service label for each kind of host access that a daemon can allow.</summary>
     private static readonly Dictionary<string, (string Key, string Label)> Settings = new(StringComparer.Ordinal)
     {
         ["privileged"] = ("privileged", ServiceOptions.Privileged.Label),
@@ -58,7 +58,7 @@ internal static class LegacyHostAccess
             () => run.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct), PathClient.IsUnsupported);
         if (response is not null)
             return response.Ignored;
-        // Versions before 0.4 lack that route. Version 0.3 added both host access and namespaces.
+        // Versions before 0.4 lack that route. One that also lacks namespaces predates 0.3, and ignores all keys.
         var namespaces = await OptionalCall.TryAsync(
             () => run.Api.ListNamespacesAsync(ct), LegacyErrors.IsUnknownRoute);
         return namespaces is null ? requested.Split(',') : [];

@@ -10,7 +10,7 @@ internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps s
 
     public StackPlan Plan => plan;
 
-    /// <summary>The validation adds the managers' comparisons.</summary>
+    /// <summary>The planned changes. Validation adds the managers' diff, placement and warnings.</summary>
     public StackSteps Steps { get; set; } = steps;
 
     /// <summary>Empty for a Compose stack, which has only the command's namespace.</summary>
@@ -23,6 +23,6 @@ internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps s
 
     public bool IsEmpty => !IsNew && Quota is null && Steps.IsEmpty;
 
-    /// <summary>The command in a namespace that exists, for requests that precede the creation of this one.</summary>
+    /// <summary>The command for requests that precede the namespace's creation: those use the default one.</summary>
     public Invocation Existing => IsNew ? run.In(TargetNamespaces.Default) : run;
 }

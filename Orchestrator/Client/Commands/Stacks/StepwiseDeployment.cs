@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// Sends a deployment's requests one by one, if a manager is older than version 0.5 or they exceed one Raft log entry.
 /// They are derived from the files and the state, so the same command completes an interrupted deployment.
 /// </summary>
-/// <param name="isOrdered">a manager has validated the requests in this order</param>
+/// <param name="isOrdered">a manager has validated the requests in this order; false before version 0.4</param>
 internal sealed class StepwiseDeployment(
     IReadOnlyList<NamespaceStep> steps, IReadOnlyList<StackRequest> requests, bool isOrdered, DeploymentLog log)
 {
@@ -26,7 +26,7 @@ internal sealed class StepwiseDeployment(
                 await SendAsync(request, ct);
         else
             await LegacyDeployment.SendAsync(first, request => SendAsync(request, ct));
-        if (_deferred.TrueForAll(IsFileRemoval))
+        if (_deferred.TrueForAll(IsFileRemoval)) // only a deferred service removal keeps the stack's revision open
             await RecordAsync(ct);
     }
 
@@ -44,7 +44,10 @@ internal sealed class StepwiseDeployment(
 
     private static bool IsFileRemoval(StackRequest request) => request.Phase == DeploymentPhases.Finish;
 
-    /// <summary>An update keeps the secrets and configs that it would fall back to until it has completed.</summary>
+    /// <summary>
+    /// The removals that wait until the services have converged. For Kubernetes manifests, these are the secrets and
+    /// configs (files), which a failed update falls back to. For Compose, they are the services that old tasks call.
+    /// </summary>
     private List<StackRequest> DeferredRemovalsOf(NamespaceStep ns)
     {
         var services = ns.Steps.Services;
@@ -55,7 +58,7 @@ internal sealed class StepwiseDeployment(
         var names = DeferredRemovals.Choose(
             ns.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
             [.. services.Select(step => step.Wanted)]);
-        // A removal that precedes a change releases something for it.
+        // Only the removals at the end can wait: one that precedes a change releases something that the change needs.
         var deferred = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
             .Where(request => names.Contains(request.Name)).Reverse().ToList();
         DeferredRemovals.Announce(ns.Run, deferred.Select(request => request.Name));

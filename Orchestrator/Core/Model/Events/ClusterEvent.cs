@@ -21,7 +21,6 @@ public sealed record ClusterEvent
     /// <summary><c>create</c>, <c>update</c> or <c>remove</c>; for a task, its new state.</summary>
     [Key(3)] public required string Action { get; init; }
 
-    /// <summary>Id of the object.</summary>
     [Key(4)] public required string Subject { get; init; }
 
     /// <summary>The object's name and its changes: <c>replicas.old</c>, <c>replicas.new</c>.</summary>

@@ -25,7 +25,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     private BackupPolicy? Stored =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
 
-    /// <summary>The name that the volume is backed up under: its own, or the template of its replicas.</summary>
+    /// <summary>The name in its backups: its own, or the name template if only one replica is dumped.</summary>
     private string SavedAs => field ??= _catalog.BackupNameOf(_ns, name);
 
     /// <summary>The runs (backups and restores) of the volume, or of a template's volumes. Oldest first.</summary>
@@ -127,7 +127,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
     }
 
-    /// <summary>For a dump policy, the stored commands and <c>Members</c> apply unless the request sets them.</summary>
+    /// <summary>A policy with a dump command keeps its stored command settings if the request omits them.</summary>
     private BackupPolicyDto WithKeptSettings(BackupPolicyDto dto)
     {
         if (Stored?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
@@ -141,7 +141,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     }
 
     /// <summary>A command runs only in tasks whose host access and service account its author may use.</summary>
-    /// <returns>the access that the authors of both commands, dump and restore, have</returns>
+    /// <returns>the access that the dump command's author and the restore command's author have in common</returns>
     private ImmutableArray<string> AdmitCommands(BackupPolicyDto dto, BackupSettings settings)
     {
         // An unchanged command is authorized too, because the caller decides where its output goes.

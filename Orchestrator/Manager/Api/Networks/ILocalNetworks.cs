@@ -2,10 +2,7 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>
-/// User-created local networks of this node's Docker engine, such as bridges. Containers on this host can join them;
-/// services cannot.
-/// </summary>
+/// <summary>This engine's user-created local networks, such as bridges. For containers, not for services.</summary>
 public interface ILocalNetworks
 {
     /// <returns>empty if the engine does not respond</returns>

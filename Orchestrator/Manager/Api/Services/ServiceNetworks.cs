@@ -7,10 +7,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>
-/// Resolves the networks in a spec. Clients send ids or names. The stored form is the id, or the name for a
-/// predefined node-local network.
-/// </summary>
+/// <summary>Resolves a spec's network names and ids to ids. A predefined node-local network keeps its name.</summary>
 internal static class ServiceNetworks
 {
     private const string Field = "TaskTemplate.Networks";

@@ -13,8 +13,8 @@ using Orchestrator.Manager.Api.Services;
 namespace Orchestrator.Manager.Api.Stacks;
 
 /// <summary>
-/// Restores one object of a stack's revision, with the permission and validation of an ordinary write. The manager
-/// does this, because secrets and registry credentials must not reach the client.
+/// Restores one object in a stack rollback, with the permission and validation of an ordinary write. The manager does
+/// this, since secrets and registry credentials must not reach the client. A service name is like a Kubernetes Service.
 /// </summary>
 internal sealed class RestoreWrites(ManagerContext manager, StackRevision revision)
 {
@@ -59,7 +59,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
     }
 
-    /// <summary>A swap of domains would deadlock, so the owner first moves (parks) them to an unused path.</summary>
+    /// <summary>Services that swap domains would block each other, so one first moves to an unused path.</summary>
     private async Task ParkSwappedDomainsAsync(ServiceSpec spec, CancellationToken ct)
     {
         var state = manager.State;
@@ -111,7 +111,8 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             ?? throw ApiException.Missing($"version {file.Number} of {kind.Name} {file.Name} was removed");
         if (current is not null)
         {
-            // Each of these is restored or removed later, so no task combines the newer spec with the older content.
+            // These services do not follow the secret or config now, or their newer spec would get the older content.
+            // The rollback restores or removes each of them later, except for Helm hooks, which it does not repeat.
             var deferred = new StackObjects(manager.State, revision.Stack).Services
                 .Where(service => !RollbackTarget.IsHook(service.Spec)).Select(service => service.Spec.Name);
             return FileVersionWrites.AddAsync(manager, kind, current.Key, Restored, [.. deferred], ct);

@@ -56,7 +56,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         var plan = new CertificatePlan(state, _demands, context.Now);
         var recheckAt = await jobs.ReconcileAsync(state, plan, ct);
         Change[] changes = [.. KeysAndSignatures(state, plan).Take(BatchSize), .. plan.Changes];
-        // A refusal means that a row has changed, which starts the next step.
+        // A proposal is rejected only if a row has changed, and that change starts the next step.
         foreach (var batch in changes.Chunk(BatchSize))
             await context.ProposeAsync(batch, ct);
         var dueAt = plan.DueAt is null || recheckAt < plan.DueAt ? recheckAt : plan.DueAt;

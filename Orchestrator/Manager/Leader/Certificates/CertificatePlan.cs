@@ -4,17 +4,17 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>
-/// Compares the stored certificates (one row per host) with those that services need (the demands). An outdated row is
-/// updated, a current one gets its due work (sign, order or check), and an unused one is kept for a time. Pure.
+/// Compares the stored certificates (one row per host) with those that services need (the demands), and lists what is
+/// due: row changes, signatures by the internal CA, ACME orders and renewal checks. Unused rows expire. Pure.
 /// </summary>
 internal sealed class CertificatePlan
 {
-    /// <summary>Per namespace and attempt window. Let's Encrypt allows an account 300 orders in that time.</summary>
+    /// <summary>Orders per namespace and attempt window. Let's Encrypt allows an account 300 in that time.</summary>
     public const int MaxAttempts = 100;
 
     public const int MaxAttemptsAtOtherCa = 1000;
 
-    /// <summary>For each namespace, and for all removed namespaces together.</summary>
+    /// <summary>Unused rows kept for each namespace, and for all removed namespaces together.</summary>
     public const int MaxUnused = 500;
 
     /// <summary>Attempts of a due renewal in one window that do not wait for the namespace's limit.</summary>
@@ -50,11 +50,11 @@ internal sealed class CertificatePlan
             else
                 AddWork(old);
         }
-        foreach (var unused in rows.Values.Where(row => !demands.ContainsKey(row.Host)).GroupBy(row =>
-            row.Namespace.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(row.Namespace)
-                ? row.Namespace
-                : null))
+        var unusedRows = rows.Values.Where(row => !demands.ContainsKey(row.Host));
+        foreach (var unused in unusedRows.GroupBy(row => Exists(row.Namespace) ? row.Namespace : null))
             Retire(unused, hasNamespace: unused.Key is not null);
+
+        bool Exists(string ns) => ns.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(ns);
     }
 
     /// <summary>Independent of each other. A changed row gets its work in the next plan.</summary>
@@ -67,7 +67,7 @@ internal sealed class CertificatePlan
     public IEnumerable<DomainCertificate> Orders =>
         _orders.OrderByDescending(IsRenewal).ThenBy(row => _attempts[row.Namespace]);
 
-    /// <summary>Rows whose renewal information is due.</summary>
+    /// <summary>Rows for which the CA's suggested renewal window (RFC 9773) must be fetched.</summary>
     public List<DomainCertificate> RenewalChecks { get; } = [];
 
     /// <summary>Rows in backoff that may retry as soon as their domain reaches the gateway.</summary>
@@ -79,35 +79,42 @@ internal sealed class CertificatePlan
     private void AddWork(DomainCertificate row)
     {
         if (row.Source == CertificateSource.Internal)
-        {
-            if (!CertificateRows.NeedsCertificate(row, _now))
-                WakeAt(row.Current!.RenewAt);
-            else if (row.Failure?.RetryAt > _now)
-                WakeAt(row.Failure.RetryAt);
-            else
-                Signatures.Add(row);
-        }
+            AddInternalWork(row);
         else if (row.Source == CertificateSource.Acme
             && CertificateSources.AcmeRefusal(_settings, row.Host, row.Namespace) is null)
-        {
-            if (CertificateRows.NeedsOrder(row, _settings, _now))
-            {
-                if (CertificateSources.StagingRefusal(_settings, row, _now) is null)
-                    AddOrder(row);
-                else
-                    WakeAt(row.Current!.NotAfter);
-                return;
-            }
-            WakeAt(row.Current!.RenewAt);
-            if (row.Current.Origin != _settings.DirectoryUrl)
-                return;
-            if (row.Current.RenewalCheckAt <= _now)
-                RenewalChecks.Add(row);
-            else
-                WakeAt(row.Current.RenewalCheckAt);
-        }
+            AddAcmeWork(row);
     }
 
+    private void AddInternalWork(DomainCertificate row)
+    {
+        if (!CertificateRows.NeedsCertificate(row, _now))
+            WakeAt(row.Current!.RenewAt);
+        else if (row.Failure?.RetryAt > _now)
+            WakeAt(row.Failure.RetryAt);
+        else
+            Signatures.Add(row);
+    }
+
+    private void AddAcmeWork(DomainCertificate row)
+    {
+        if (CertificateRows.NeedsOrder(row, _settings, _now))
+        {
+            if (CertificateSources.StagingRefusal(_settings, row, _now) is null)
+                AddOrder(row);
+            else
+                WakeAt(row.Current!.NotAfter);
+            return;
+        }
+        WakeAt(row.Current!.RenewAt);
+        if (row.Current.Origin != _settings.DirectoryUrl)
+            return; // only the issuing CA has renewal information
+        if (row.Current.RenewalCheckAt <= _now)
+            RenewalChecks.Add(row);
+        else
+            WakeAt(row.Current.RenewalCheckAt);
+    }
+
+    /// <summary>The order waits during a backoff, which new settings end, and at the namespace's limit.</summary>
     private void AddOrder(DomainCertificate row)
     {
         if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
@@ -124,7 +131,7 @@ internal sealed class CertificatePlan
             return;
         }
         var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
-        if (_attempts[row.Namespace] < limit || row.Order is not null
+        if (_attempts[row.Namespace] < limit || row.Order is not null // an open order is continued
             || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < FreeRenewalAttempts))
         {
             _orders.Add(row);
@@ -154,7 +161,7 @@ internal sealed class CertificatePlan
                 end = KeepUntil(next, isUnderLimit: kept < MaxUnused);
             else if (kept < MaxUnused && next.Current is { Source: CertificateSource.Acme } ordered)
                 end = ordered.NotAfter; // a recreated namespace would otherwise hit the CA's limit for duplicates
-            if (!(end > _now))
+            if (end is null || end <= _now)
             {
                 Changes.Add(Change.Delete(old));
                 continue;

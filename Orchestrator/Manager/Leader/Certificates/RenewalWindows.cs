@@ -23,6 +23,7 @@ internal static class RenewalWindows
             : null;
     }
 
+    /// <summary>Picks a random renewal time in the suggested window, unless the current one is in it.</summary>
     /// <param name="response">null if the request failed</param>
     /// <param name="random">in [0, 1)</param>
     public static IssuedCertificate Apply(

@@ -8,8 +8,8 @@ using Orchestrator.Manager.Leader.Backups;
 namespace Orchestrator.Manager.Leader.Images;
 
 /// <summary>
-/// Runs on the leader. Copies images to the nodes whose tasks wait for them, and prunes unneeded images on nodes that
-/// are low on disk space. All work is derived from the state, so a new leader continues it.
+/// Runs on the leader. Copies images between nodes, and prunes unneeded images on nodes that are low on disk space. A
+/// pushed image was uploaded to nodes instead of a registry. A new leader derives the same work from the state.
 /// </summary>
 internal sealed partial class ImageLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
@@ -93,12 +93,12 @@ internal sealed partial class ImageLoop(
         last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.Pause;
 
     private static IEnumerable<Job> JobsOf(StateSnapshot state) =>
-        ImageCatalog.Missing(state).Select(need => new Job(need.Node, need.Image)) // pushed to nodes, not a registry
+        ImageCatalog.Missing(state).Select(need => new Job(need.Node, need.Image)) // pushed images that tasks await
             .Concat(state.Nodes.Values.Where(node => node.IsReady).SelectMany(
                 node => PeerImage.RequestedBy(node.Description), // images that the node cannot pull
                 (node, request) => new Job(node.Id, request.Image, request.Service)))
             .Concat(ImageCatalog.Spares(state).Concat(ImageCatalog.Lost(state)).Except(ImageCatalog.Missing(state))
-                .Select(need => new Job(need.Node, need.Image) { IsSpare = true })) // at most one node has them left
+                .Select(need => new Job(need.Node, need.Image) { IsSpare = true })) // pushed; at most one copy left
             .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
@@ -153,7 +153,7 @@ internal sealed partial class ImageLoop(
         var latest = ImageCatalog.Resolve(state, name.WithoutDigest);
         var taggedAt = latest?.Name.Digest == name.Digest ? latest.Image.TaggedAt : 0;
         var import = ImageCatalog.ImportRequest(state, name, taggedAt);
-        if (sources.Count == 0 && new BackupCatalog(state).PolicyOf("", "") is not null)
+        if (sources.Count == 0 && new BackupCatalog(state).PolicyOf("", "") is not null) // the cluster's own backup
         {
             var error = await new ImageBackups(streams, time, Self, state).RestoreAsync(target, import, ct);
             if (error.Length == 0)
@@ -228,7 +228,7 @@ internal sealed partial class ImageLoop(
     {
         public bool IsCopy => Image.Length > 0;
 
-        /// <summary>No task waits for the copy.</summary>
+        /// <summary>The copy is only for redundancy: no task waits for it.</summary>
         public bool IsSpare { get; init; }
 
         public TimeSpan Pause => IsCopy && !IsSpare ? CopyPause : SlowPause;

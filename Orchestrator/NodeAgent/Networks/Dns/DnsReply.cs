@@ -63,11 +63,9 @@ internal static class DnsReply
         return WithHeader([.. reply], flags, count, query.HasEdns ? 1 : 0);
     }
 
-    /// <summary>An error reply with the given RCODE and no records.</summary>
     internal static byte[] Fail(ReadOnlySpan<byte> message, DnsQuery? query, int rcode) => WithHeader(
         message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | RecursionAvailable | rcode, 0, 0);
 
-    /// <summary>An A or AAAA record.</summary>
     internal static DnsRecord Of(IPAddress address, int ttl) =>
         address.GetAddressBytes() is { Length: 4 } four
             ? new DnsRecord(AddressType, ttl, four)

@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// Ends the connections to tasks that are stopping or removed. A conntrack entry would keep sending its client to the
-/// same task, and a client that only waits for a response would never notice that the task's host has failed.
+/// Ends the connections to tasks that are stopping or removed. A conntrack entry (a flow) would keep sending its client
+/// to the same task, and a client that only waits for a response would never notice that the task's host has failed.
 /// </summary>
 /// <param name="netns">the path of the router's network namespace</param>
 /// <param name="resetDelay">see <see cref="NodeNetworkSettings.ResetDelay"/></param>
@@ -29,7 +29,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
 
     /// <summary>Moves these tasks' clients to other tasks with their next packet. Keeps open connections.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
-    /// <param name="leaving">tasks that still run</param>
+    /// <param name="leaving">addresses of tasks that still run, but no longer serve</param>
     /// <param name="isRemoved">whether the connection's task is removed; its entry is deleted after a reset</param>
     /// <param name="redirected">addresses of removed tasks, whose node may have redirected their clients</param>
     /// <returns>those of <paramref name="redirected"/> that have open connections, which are kept</returns>
@@ -38,23 +38,24 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isRemoved,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
-        // An outside server may have an address from the subnet of a network that its client is not on.
-        // A task's call to a published port has the same mark, but its destination is translated.
+        // Skip connections to outside servers: one may have an address in the subnet of a network that its client is
+        // not on. A task's call to a published port has the same mark, but its destination is translated.
         var flows = Array.FindAll(
             await _table.ListAsync(family, ct),
             flow => flow.Mark != RouterRules.OutboundMark || !flow.Server.Equals(flow.Destination));
-
+        // A removed task's address stays in use while it has open connections through a published port.
         var inUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpen(flow))
             .Where(flow => OverlayAddresses.IsDnatTarget(flow.Destination)).Select(flow => flow.Server).ToHashSet();
         var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark
             || (!inUse.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
 
-        // A route does not prove that a connection still exists: the task's host may have rebooted.
+        // A challenge (RFC 5961) makes an idle client send a segment, which gets a reset if its connection is dead.
+        // Connections to addresses in use are challenged too, because the task's host may have rebooted.
         var resets = _resets[family];
         var waiting = _table.AwaitingServer(
             Array.FindAll(flows, flow => dead.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
         var toChallenge = resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
-        // A client of a stopping task is moved only if it uses UDP, or if its handshake is unanswered.
+        // Deleting a live entry moves its client to another task. That is done only for UDP and unanswered handshakes.
         var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
             family, [.. dead.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);
@@ -71,7 +72,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     /// Refuses the connections through these virtual addresses to any other server. <see cref="EndAsync"/> then resets
     /// them without a delay.
     /// </summary>
-    /// <param name="servers">the only valid server of each virtual address</param>
+    /// <param name="servers">the only valid server (the primary task) of each virtual address</param>
     /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
     internal async Task RefuseOthersAsync(
         string family, IReadOnlyDictionary<IPAddress, IPAddress> servers, CancellationToken ct)

@@ -5,10 +5,7 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// The log of a container without a terminal: frames of an 8-byte header (stream, three zeros, length as big-endian
-/// number) and one message each.
-/// </summary>
+/// <summary>Reads a log without a TTY: messages with 8-byte headers (stream, 3 zeros, big-endian length).</summary>
 internal static class LogFrames
 {
     private const int HeaderBytes = 8;

@@ -4,8 +4,8 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Runs each container of a pod as a process task with an id of its own. All process tasks have the host's IPC and PID
-/// namespaces, so only the network has to be joined.
+/// Runs each container of a pod as a process task with an id of its own. As in Kubernetes, a pause process owns the
+/// pod's network. Nothing else has to be joined, because all process tasks have the host's IPC and PID namespaces.
 /// </summary>
 internal sealed class PodProcesses(ProcessObserver states)
 {
@@ -17,7 +17,7 @@ internal sealed class PodProcesses(ProcessObserver states)
         : $"{task.TaskId}M"
             + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(role.NameInPod)), 0, HashBytes);
 
-    /// <summary>The container as a task on its own, with bind mounts for its scratch volumes.</summary>
+    /// <summary>The container as a task on its own. Its scratch volumes (emptyDir) become bind mounts.</summary>
     internal static RuntimeTask AsTask(RuntimeTask task)
     {
         if (!task.Scratch.IsEmpty)
@@ -35,7 +35,7 @@ internal sealed class PodProcesses(ProcessObserver states)
         return isolated with { Shared = isolated.Shared.Add(pause) };
     }
 
-    /// <param name="task">as given to <see cref="AsTask"/></param>
+    /// <param name="task">the original task, not the result of <see cref="AsTask"/></param>
     internal static ProcessPlan WithOwner(ProcessPlan plan, RuntimeTask task) =>
         task.Pod is { NameInPod.Length: > 0 } role
             ? plan with { Pod = task.TaskId.Value, NameInPod = role.NameInPod } : plan;

@@ -77,7 +77,6 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
                 return false;
             await Task.Delay(PollInterval, time, ct);
         }
-
         return true;
     }
 }

@@ -84,7 +84,7 @@ internal sealed class ProxyTable
         return new ProxyTable(config, upstreams, this);
     }
 
-    /// <summary>A path is interpreted, and may be refused, only if its host has routes with a prefix.</summary>
+    /// <summary>A path is normalized, and refused for a dot segment, only if its host has prefix routes.</summary>
     public (GatewayRoute? Route, bool HasDotSegment) Match(ReadOnlySpan<char> host, string target)
     {
         var exact = Hosts.Exact(host);
@@ -111,6 +111,7 @@ internal sealed class ProxyTable
         var http = service.Http;
         var reserved = http.Scopes.IsEmpty ? null : new ReservedHeaders(http.Scopes);
         var rules = RulesOf(http.Gateway);
+        // A scope is a host and path with rules of its own. An empty host stands for all other hosts.
         var scopes = http.Scopes.GroupBy(scope => scope.Host, scope => (scope.Path, RulesOf(scope.Policy)))
             .ToDictionary(host => host.Key, host => new ScopeTable(host));
         return http.Routes.Select(route => new GatewayRoute(
