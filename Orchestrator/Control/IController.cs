@@ -8,9 +8,7 @@ public interface IController
 {
     string Name { get; }
 
-    /// <summary>
-    /// <see cref="KeysOf"/> receives only these tables' keys. It is called when they or the format version change.
-    /// </summary>
+    /// <summary><see cref="KeysOf"/> gets only these tables' keys, when they or the format version change.</summary>
     TableSet Watches { get; }
 
     /// <summary>The keys to reconcile after a change.</summary>
@@ -28,9 +26,7 @@ public interface IController
 
 public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateTimeOffset? WakeAt)
 {
-    /// <summary>
-    /// Limits the changes per part, and so the size of a log entry. A task's row can reach about 10 KB.
-    /// </summary>
+    /// <summary>Limits the changes per part, and so a log entry's size. A task's row can reach about 10 KB.</summary>
     internal const int MaxPartSize = 500;
 
     /// <summary>Splits only between slots, so that the changes of one slot stay atomic.</summary>

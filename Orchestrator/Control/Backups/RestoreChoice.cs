@@ -5,10 +5,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses the snapshot of a restore, and those of the volumes that are restored with it. A set is the snapshots taken
-/// during one stop of the tasks, and partners are its other volumes. Siblings are mounted by the same tasks. A good
-/// snapshot has no <see cref="SnapshotHistory.DefectOf"/>. A fork is a cluster that was restored from the backup of
-/// another, its original, perhaps only as a test (a rehearsal). A lineage is a data identity. Pure.
+/// Chooses the restic snapshot of a restore. A backup saves several volumes (partners) while their tasks are stopped,
+/// so the partners that the tasks still use (siblings) are restored too, from the same backup. The default is the
+/// newest good snapshot: one without a <see cref="SnapshotHistory.DefectOf"/>. A cluster that was restored from a
+/// backup (a fork) may share the repository with its original; <see cref="BackupOwners"/> tells them apart. Pure.
 /// </summary>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
@@ -22,7 +22,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private BackupOwners Owners => history.Owners;
 
     /// <returns>the run with its snapshot, and then a new run for each other volume</returns>
-    /// <exception cref="StorageException">no snapshot fits, or its set cannot be restored whole</exception>
+    /// <exception cref="StorageException">no snapshot fits, or a partner cannot be restored</exception>
     public BackupRun[] Decide()
     {
         var snapshot = run.Snapshot.Length > 0 ? RequestedSnapshot() : DefaultSnapshot();
@@ -33,16 +33,11 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
                 + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
                 + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
-        // The policy's command does not apply to the snapshots from before it used dumps.
+        // A file snapshot may predate the policy's use of dumps, so only a command from the request is an error.
         if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
             throw StorageException.Conflict(
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
-        var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
-        var others = IsAlone ? [] : _siblings.Connected(run.Volume, partners.Contains);
-        if (!IsAlone)
-            others = [.. others.Union(partners.Where(name => LacksLink(name) && history.Match(snapshot, name) is { }))];
-        if (!IsAlone && SnapshotNames.HasUnlistedPartners(snapshot))
-            throw PartnerError(snapshot, "the node cannot list all of them: upgrade it");
+        var others = IsAlone ? [] : PartnersToRestore(snapshot);
         var first = run with
         {
             Snapshot = snapshot.Id,
@@ -62,6 +57,15 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         LoadsNewCopy = false, CopiesFiles = false, UsesScratchService = false,
         Settings = restore.Settings with { Command = [] },
     };
+
+    private List<string> PartnersToRestore(ResticSnapshot snapshot)
+    {
+        if (SnapshotNames.HasUnlistedPartners(snapshot))
+            throw PartnerError(snapshot, "the node cannot list all of them: upgrade it");
+        var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
+        var orphaned = partners.Where(name => LacksLink(name) && history.Match(snapshot, name) is not null);
+        return [.. _siblings.Connected(run.Volume, partners.Contains).Union(orphaned)];
+    }
 
     /// <summary>Only the snapshots link the two volumes, because their service and one of them are gone.</summary>
     private bool LacksLink(string partner)
@@ -116,7 +120,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         .Where(s => Owners.HasDiverged(s) && Owners.RankOf(s) < Owners.RankOf(chosen))
         .LastOrDefault(s => IsGood(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
 
-    /// <summary>A good snapshot of another cluster, where one of the two may come from a restore rehearsal.</summary>
+    /// <summary>A good snapshot of another cluster, if either one may come from a mere test of a restore.</summary>
     private ResticSnapshot? ForkedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => IsGood(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
         .LastOrDefault(s =>
@@ -124,7 +128,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private bool IsGood(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
 
-    /// <summary>A move or a failover leaves such a copy. It matters only when the current one lacks its data.</summary>
+    /// <summary>A stale copy, left by a move or failover. It matters only if the current copy lacks its data.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
     {
         if (run.Source != run.Volume

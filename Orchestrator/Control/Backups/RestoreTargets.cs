@@ -5,10 +5,10 @@ using Orchestrator.Control.Volumes.Moves;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Selects the node for a restored volume. Siblings are the other volumes of the same tasks. Pure.</summary>
+/// <summary>Selects the node for a restored volume. Its siblings are the other volumes of its tasks. Pure.</summary>
 public sealed class RestoreTargets(StateSnapshot state, string ns, string volume)
 {
-    /// <summary>Each candidate runs the scheduler's filters on a changed state.</summary>
+    /// <summary>Bounds the cost: each candidate is checked by simulating a move of the volume's tasks.</summary>
     private const int MaxCandidates = 50;
 
     private readonly VolumeSiblings _siblings = new(state, ns);
@@ -21,8 +21,8 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
     public Node? Default() => Candidates().FirstOrDefault();
 
     /// <summary>
-    /// Returns the node of a restore in progress or of the volume, else that of a sibling, else a lazy ranking, best
-    /// first. Nodes that reject the volume's tasks are ranked only if all do.
+    /// In order of preference: the node of an unfinished restore of this volume or a sibling; the volume's own node;
+    /// a sibling's node, because a task needs all its volumes on one node; the other usable nodes, best first.
     /// </summary>
     /// <param name="planned">the number of restores that are about to be started on a node</param>
     public IEnumerable<Node> Candidates(Func<NodeId, int>? planned = null)
@@ -43,8 +43,9 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
             return [shared];
         var provenNodes = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
         var ranked = usable.OrderBy(node => !node.IsSchedulable).ThenBy(node => planned?.Invoke(node.Id))
-            .ThenBy(node => !provenNodes.Contains(node.Id))
+            .ThenBy(node => !provenNodes.Contains(node.Id)) // prefer nodes where a backup or restore has succeeded
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxCandidates).ToList();
+        // Nodes that cannot run the volume's tasks are returned only if none can. The filter is lazy.
         return ranked.Exists(Accepts) ? ranked.Where(Accepts) : ranked;
 
         bool Accepts(Node node) => RejectionBy(node) is null;
@@ -56,7 +57,7 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
             ? (_simulatedMove ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).RefusalBy(node)
             : null;
 
-    /// <returns>null if the node can take the copy</returns>
+    /// <returns>why the volume cannot be restored on the node; null if it can</returns>
     public string? ProblemOf(Node node)
     {
         var host = node.Description.Hostname;

@@ -6,8 +6,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Finds the services that an update, drain, move or backup interrupts, so that proxies queue their requests. A service
-/// that has crashed may not return soon, so its requests fail at once. Pure.
+/// Finds the services that an update, drain, move or backup interrupts, so that proxies queue their requests. A crashed
+/// service may not return soon, so its requests fail at once. A successor is a task created to replace another; a
+/// suspended task has its containers stopped for a backup, restore or move of its volumes. Pure.
 /// </summary>
 public static class PlannedOutages
 {
@@ -15,9 +16,9 @@ public static class PlannedOutages
         task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && IsExpected(state, service, task)));
 
     /// <summary>
-    /// Whether TCP connections wait too. Only the client's timeout ends that wait, so a successor that fits on no node
-    /// counts only in an update, where it may need its predecessor's resources and has a deadline. Clients of a
-    /// service from before version 0.4 may rely on a refused connection.
+    /// Whether TCP connections are queued too. Only the client's timeout ends that wait, so an unschedulable successor
+    /// counts only during an update, which has a deadline and may free the predecessor's resources. Services from
+    /// before version 0.4 (no automatic update order) are excluded: their clients may rely on a refused connection.
     /// </summary>
     public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingSuccessor(task)
@@ -38,7 +39,7 @@ public static class PlannedOutages
         && (task.Suspension is not null
             || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.IsServing)));
 
-    /// <summary>A planned successor is due at its creation; a restart is due after its predecessor's end.</summary>
+    /// <summary>A successor that does not listen yet. Only a planned one may start as soon as it is created.</summary>
     private static bool IsStartingSuccessor(ServiceTask task) =>
         task is { Desired: <= TaskState.Complete, Status.Restarts: 0 } && task.Restart?.NotBefore == task.Meta.CreatedAt
         && task.Status is not { State: TaskState.Running, Detected.Listening.IsEmpty: false };

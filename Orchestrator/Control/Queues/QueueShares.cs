@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// The cluster's capacity and every queue's part of it. Each namespace has one fair-share queue. This reads the store's
-/// sums of reservations, and only the tasks of nodes that are down or drained.
+/// Divides the cluster's capacity among the fair-share queues, one per namespace (dominant resource fairness). For
+/// speed, it reads the store's reservation totals, and individual tasks only on nodes that are down or drained.
 /// </summary>
 public sealed class QueueShares
 {
@@ -39,7 +39,7 @@ public sealed class QueueShares
     /// <summary>The sum over the active queues.</summary>
     public int ActiveWeight { get; }
 
-    /// <summary>The level of every active queue if the cluster is divided by weight.</summary>
+    /// <summary>The <see cref="QueueShare.Level"/> (cluster share per unit of weight) of a fair division.</summary>
     public double FairLevel => 1.0 / Math.Max(1, ActiveWeight);
 
     public static bool AreEnabled(StateSnapshot state) =>
@@ -74,7 +74,7 @@ public sealed class QueueShares
         return queue;
     }
 
-    /// <summary>Tasks on uncounted nodes are left out, or a lost node would cost a queue its share.</summary>
+    /// <summary>Leaves out tasks on down or drained nodes, or a lost node would cost a queue its share.</summary>
     private void LoadAllocations(StateSnapshot state)
     {
         var counted = new ReservationTable(state.Reservations);
@@ -90,8 +90,8 @@ public sealed class QueueShares
     }
 
     /// <summary>
-    /// A resource without a guarantee of its own gets the queue's smallest guaranteed fraction, out of what the
-    /// explicit guarantees leave. Guarantees that exceed the capacity shrink in proportion.
+    /// Explicit guarantees are granted first. For any other resource, a queue gets the smallest fraction that it is
+    /// guaranteed of any resource, out of the remainder. Guarantees that exceed the capacity shrink in proportion.
     /// </summary>
     private void LoadGuarantees()
     {
@@ -104,7 +104,8 @@ public sealed class QueueShares
                     stated.Add((queue, AmountOf(given, total)));
                 else
                     implied.Add((queue, Implied(queue, total)));
-            Divide(resource, implied, total - Divide(resource, stated, total));
+            var remainder = total - Divide(resource, stated, total);
+            Divide(resource, implied, remainder);
         }
     }
 

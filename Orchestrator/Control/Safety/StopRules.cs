@@ -2,7 +2,7 @@ using static Orchestrator.Control.Safety.BudgetRule;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>How a stop treats <c>--max-unavailable</c> and disruption budgets.</summary>
+/// <summary>How a stop treats <c>--max-unavailable</c> and disruption budgets (as in a PodDisruptionBudget).</summary>
 internal enum BudgetRule
 {
     Ignored,
@@ -16,7 +16,7 @@ internal enum BudgetRule
     Strict,
 }
 
-/// <summary>Limits concurrent stops in a service without a budget, and across <c>DatabasePeers</c>.</summary>
+/// <summary>How many tasks may stop at once in a service without a budget, or in one database's services.</summary>
 internal enum Pace
 {
     None,
@@ -24,7 +24,7 @@ internal enum Pace
     /// <summary>The parallelism of the service's updates.</summary>
     Parallelism,
 
-    /// <summary>All other replicas must be ready. A starting task is protected too: the stop repairs nothing.</summary>
+    /// <summary>All other replicas must be ready, even to stop a starting task: the stop repairs nothing.</summary>
     OneByOne,
 }
 

@@ -1,7 +1,8 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The nodes that share one value of a spread preference. A leaf holds nodes; other branches hold child branches.
+/// A topology domain in the tree of spread preferences: the nodes that share one label value, such as a zone. Only
+/// leaves hold nodes. The tree is reused for each group, which is a batch of identical pending tasks.
 /// </summary>
 internal sealed class PlacementBranch(int[] positions)
 {
@@ -12,10 +13,10 @@ internal sealed class PlacementBranch(int[] positions)
 
     public bool IsLeaf => _children.Count == 0;
 
-    /// <summary>A leaf's nodes with free capacity, ranked independently of the group.</summary>
+    /// <summary>A leaf's nodes with free capacity, in an order that does not depend on the group.</summary>
     public RankedNodes Nodes { get; } = new(positions);
 
-    /// <summary>A leaf's nodes with a group-specific rank. A node is enqueued again when its rank changes.</summary>
+    /// <summary>A leaf's nodes whose rank depends on the group. A node is enqueued again when that changes.</summary>
     public PriorityQueue<Candidate, GroupRank> Known { get; } = new();
 
     /// <summary>Tasks of the current group's service on nodes of this branch.</summary>
@@ -31,7 +32,7 @@ internal sealed class PlacementBranch(int[] positions)
         return child;
     }
 
-    /// <summary>Resets the state of the previous group.</summary>
+    /// <summary>Switches to the group, and discards the state of the previous one.</summary>
     public void Enter(long group)
     {
         if (_group == group)

@@ -31,14 +31,14 @@ public static class FailureCauses
     public static string? ContainerOf(ServiceTask task) =>
         task.Status.Details.Container is { Length: > 0 } name ? name : null;
 
-    /// <summary>Failures of the current template in slots that have not recovered.</summary>
+    /// <summary>Failed tasks of the current spec and job run, in slots (replicas) that have not recovered.</summary>
     private static IEnumerable<ServiceTask> Unresolved(StateSnapshot state, Service service, DateTimeOffset now)
     {
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete))
         {
             var cause = IsDegraded(task) || HasFailed(state, task) ? task : FailingSlot.Of(state, task, now)?.Failed;
-            // An exit with code 0 is not counted as a failure of the slot, although the task is restarted.
+            // FailingSlot ignores an exit with code 0, so check the predecessor of a task that is being restarted.
             if (cause is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
                 cause = state.Task(restart.Replaces);
             if (cause is null || (cause != task && !HasFailed(state, cause)))
@@ -48,7 +48,7 @@ public static class FailureCauses
         }
     }
 
-    /// <summary>Failed tasks of the latest update or job run. They may have no replacement of their revision.</summary>
+    /// <summary>Failed tasks of the latest update or job run, which a task of their revision may not replace.</summary>
     private static IEnumerable<ServiceTask> OfUpdateOrRun(StateSnapshot state, Service service)
     {
         var failed = state.TasksOf(service.Id).Values.Where(task => HasFailed(state, task));
@@ -56,7 +56,7 @@ public static class FailureCauses
             return failed.Where(task => task.Run == run.Number);
         if (service.UpdateStatus is not { State: not UpdateState.Completed } update)
             return [];
-        // Only an automatic rollback leaves no previous revision.
+        // Report only automatic rollbacks. Unlike manual ones, they leave the service without a previous revision.
         if (update.State is UpdateState.RollbackStarted or UpdateState.RollbackCompleted)
             return failed.Where(task => service.PreviousRevision is null && task.Revision == update.From);
         return failed.Where(

@@ -2,15 +2,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Entries in the store's index ("claims") for services whose routes depend on other objects.</summary>
+/// <summary>Key prefixes of a secondary index ("claims") that finds services by what their routes depend on.</summary>
 public static class RouteClaims
 {
+    /// <summary>Services that use an authentication service (forward auth).</summary>
     public const string OnForwardAuth = "route-auth/";
 
-    /// <summary>Services with <see cref="Service.FormerRoutes"/>.</summary>
+    /// <summary>Services that still serve routes that they have dropped, until the new owner is ready.</summary>
     public const string OnFormerRoutes = "route-former/";
 
-    /// <summary>Services whose earlier access rules may still apply.</summary>
+    /// <summary>Services whose earlier revisions may still get requests, and so keep their access rules.</summary>
     public const string OnEarlierRules = "route-earlier/";
 
     public static IEnumerable<string> Of(Service service)

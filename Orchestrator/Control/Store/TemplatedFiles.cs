@@ -3,7 +3,7 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Finds the template fields in secrets and configs that need <see cref="AgentAbilities.Pods"/>.</summary>
+/// <summary>Finds secrets and configs whose templates need an agent with pod support, as for .Task.Ordinal.</summary>
 public static class TemplatedFiles
 {
     public static bool HasPodFields(TaskFile? file) =>

@@ -20,9 +20,7 @@ public interface IPlugins
     Task<PluginResponse> CallAsync(PluginRecord plugin, PluginCall request, CancellationToken ct);
 
     /// <summary>Runs a separate supervised process from local settings, with or without a cluster.</summary>
-    /// <exception cref="PluginUnavailableException">
-    /// the plugin is not installed, lacks the extension point, or its manifest does not allow the settings
-    /// </exception>
+    /// <exception cref="PluginUnavailableException">not installed, no such extension point, or bad settings</exception>
     ILocalPlugin StartLocal(string name, ExtensionPoints point, IReadOnlyDictionary<string, string> settings);
 }
 

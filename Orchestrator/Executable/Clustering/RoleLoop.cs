@@ -59,7 +59,7 @@ internal sealed partial class RoleLoop(
                     await DiscardLogAsync(node);
                     break;
             }
-            // A worker has no autolock. The log is deleted first, because disabling autolock would expose its key.
+            // A worker has no autolock. Delete the Raft log first: removing the seal would expose the log's key.
             if (!node.State.Manager && !context.Seal.HasApplied(""))
             {
                 _promotion.DeleteData();

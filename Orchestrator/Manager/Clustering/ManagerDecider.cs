@@ -6,16 +6,11 @@ namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Reconciles the Raft membership: one voter for each node with the manager role, and no others.</summary>
 /// <remarks>
-/// <para>
 /// No step leaves fewer reachable voters than the new quorum. A forced demotion needs no exception: removing an
 /// unreachable voter never reduces fault tolerance (the quorum shrinks or stays), and a removal that leaves too few
 /// could not be committed anyway, because it needs the remaining voters. So force changes only the desired role. A
-/// blocked step runs once the unreachable voters return or are removed.
-/// </para>
-/// <para>
-/// An unreachable learner does not affect quorum. It stays until its node is demoted or removed, or rejoins as another
-/// member.
-/// </para>
+/// blocked step runs once the unreachable voters return or are removed. An unreachable learner does not affect quorum.
+/// It stays until its node is demoted or removed, or rejoins as another member.
 /// </remarks>
 internal static class ManagerDecider
 {
@@ -63,9 +58,7 @@ internal static class ManagerDecider
 /// <summary>The leader's view of the actual and the desired Raft membership.</summary>
 internal sealed record ManagerView
 {
-    /// <summary>
-    /// Promotion is attempted within this lag. The Raft core checks the exact lag, also in bytes, and may reject it.
-    /// </summary>
+    /// <summary>Promotion is tried within this lag. Raft checks the exact lag, also in bytes, and may refuse.</summary>
     private const ulong MaxLagEntries = 1000;
 
     public required Membership Membership { get; init; }

@@ -38,6 +38,7 @@ internal sealed class UsageRelay(LiveIdentity identity, TimeProvider time, Func<
         var age = time.GetElapsedTime(at);
         if (!isCached || age < MinLifetime || age < snapshot.Period / 2)
             return snapshot;
+        // The cached snapshot has expired. Only the first caller to notice starts a new fetch.
         lock (_gate)
             fetch = _fetch == fetch ? _fetch = FetchAsync() : _fetch;
         return (await fetch.WaitAsync(ct)).Snapshot;

@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>
-/// Starts, replaces and stops the proxy. The daemon and the network helper each have one; a file lock keeps them from
-/// starting two proxies.
+/// Starts, replaces and stops the node's reverse proxy process. Both the daemon and its network helper process do so;
+/// a file lock keeps them from starting two proxies.
 /// </summary>
 /// <param name="directory">the proxy's runtime directory</param>
 internal sealed class ProxyLauncher(string directory, TimeProvider time)
@@ -24,7 +24,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
 
     private TimeSpan Now => time.GetElapsedTime(0);
 
-    /// <summary>Starts a proxy unless one with the same binary and namespace runs, or its restart is delayed.</summary>
+    /// <summary>Starts a proxy unless one runs with this binary and network namespace, or backoff delays it.</summary>
     /// <exception cref="NetworkException">the helper does not release the lock</exception>
     internal async Task<ProxyRecord> EnsureAsync(ProxyLaunch launch, CancellationToken ct)
     {
@@ -68,7 +68,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
         var (stored, fingerprint) = (ProxyRecord.Load(_recordFile), launch.Fingerprint());
         var record = stored.Pid == 0 || ProxyProcesses.IsRunning(stored.Pid, directory) ? stored : stored.Exited(Now);
         if (record.Pid != 0 && _libraries.AreUsedBy(record.Pid))
-            record = record with { Fingerprint = "" };
+            record = record with { Fingerprint = "" }; // a shared library was updated, so force a replacement
         if (record.Pid != 0 && record.Fingerprint == fingerprint)
             record = record.Running(Now);
         else if (record.MayStart(Now))
@@ -79,7 +79,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
             record = await StartAsync(launch, fingerprint, record);
         }
 
-        // Older proxies drain only once the current one listens. This covers one that its parent never recorded.
+        // Drain all other proxies, even one that was never recorded, but only once the current one listens.
         if (record.Pid != 0)
             foreach (var pid in ProxyProcesses.In(directory).Remove(record.Pid))
                 DetachedProgram.Terminate(pid);

@@ -2,10 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>
-/// Reads snapshot chunks for peers. A file stays open between chunks even if it is deleted, so that transfers which
-/// began at different times can each finish.
-/// </summary>
+/// <summary>Reads snapshot chunks for peers. A deleted file stays open, so that its transfers can finish.</summary>
 internal sealed class SnapshotReads(LogEnv env) : IDisposable
 {
     /// <summary>Each open file may pin the disk space of a deleted one. The least recently read is closed.</summary>

@@ -6,7 +6,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Resolves the images of a stack's services, as <see cref="ImagePinning"/> does for one service.</summary>
+/// <summary>Resolves the image tags of a stack's services to digests, like <c>docker stack deploy</c>.</summary>
 internal static class StackImages
 {
     /// <param name="defaultValue">the default of <see cref="ImageFlags.Resolve"/></param>
@@ -23,7 +23,6 @@ internal static class StackImages
         ];
     }
 
-    /// <summary>Writes the resolved images into the desired spec.</summary>
     public static async Task<ServiceStep> ResolveAsync(Invocation run, ServiceStep step, CancellationToken ct)
     {
         var before = step.Before?.Spec.TaskTemplate;
@@ -54,7 +53,7 @@ internal static class StackImages
             else if (policy != ImageFlags.Never && await ImagePinning.CanResolveAsync(run, spec, ct))
                 await ImagePinning.PinAsync(
                     run, spec, isNamed: !isKept, name.Registry == registry ? auth : null, isKept ? old : null, ct);
-            if (declared is not null)
+            if (declared is not null) // platforms in the file override the stored and the resolved ones
                 spec.Placement().Platforms = declared;
         }
     }

@@ -3,7 +3,8 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling.Affinities;
 
 /// <summary>
-/// One affinity of a group, with the nodes and topology domains that match it. Updated while the group is placed.
+/// One affinity rule of a group (a batch of identical pending tasks), like a Kubernetes PodAffinityTerm. Tracks the
+/// nodes and topology domains that match it while the group is placed. A negative rule is an anti-affinity.
 /// </summary>
 /// <param name="matchesSelf">the group's own tasks match it</param>
 internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, CandidateTable table)
@@ -38,7 +39,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
         return topology.ValueOf(candidate.Node) is { } domain && _domains.Add(domain);
     }
 
-    /// <summary>The nodes of all matching domains or, while any domain is allowed, the nodes without one.</summary>
+    /// <summary>The nodes of all matching domains or, while any domain is allowed, the nodes in no domain.</summary>
     public IEnumerable<int> DistinctNodes(AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)

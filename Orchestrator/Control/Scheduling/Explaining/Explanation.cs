@@ -14,17 +14,15 @@ public sealed record Explanation
     /// <summary>The spread preferences, outermost first, such as <c>node.labels.zone</c>.</summary>
     public required ImmutableArray<string> SpreadOver { get; init; }
 
-    /// <summary>The usual usage of one task; null without samples, and for strategies that do not rank by it.</summary>
+    /// <summary>One task's typical resource usage; null without samples, or if the strategy ignores it.</summary>
     public UsageRates? TaskUsage { get; init; }
 
     public required int Nodes { get; init; }
 
-    /// <summary>The number of eligible nodes.</summary>
+    /// <summary>The number of eligible nodes: those that pass all scheduler filters.</summary>
     public required int Fitting { get; init; }
 
-    /// <summary>
-    /// The number of equally likely top nodes: 1, or with the random strategy all that tie on soft constraints.
-    /// </summary>
+    /// <summary>Equally likely top nodes: 1, or with the random strategy all that tie on soft constraints.</summary>
     public required int Tied { get; init; }
 
     /// <summary>The eligible nodes, best first.</summary>
@@ -47,6 +45,7 @@ public sealed record FittingNode(Node Node, NodeScore Score) : NodeVerdict(Node)
 /// <param name="Remedy">how to make the node eligible</param>
 public sealed record RefusingNode(Node Node, string Filter, string Detail, string Remedy) : NodeVerdict(Node);
 
+/// <summary>The nodes that one scheduler filter rejected.</summary>
 /// <param name="Summary">the text used in a pending task's status</param>
 /// <param name="Wakes">describes the events that trigger a retry</param>
 public sealed record FilterRefusals(
@@ -60,7 +59,7 @@ public sealed record NodeScore
 
     public required int UnmetSoftCount { get; init; }
 
-    /// <summary>Tasks of the service in the node's branch, for each of <see cref="Explanation.SpreadOver"/>.</summary>
+    /// <summary>The service's tasks in the node's topology domain (such as its zone), per spread preference.</summary>
     public required ImmutableArray<int> TasksInBranches { get; init; }
 
     /// <summary>The service's tasks on the node; 0 if the strategy ignores them.</summary>

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Counts a service's tasks in each spread branch, excluding leaving tasks.</summary>
+/// <summary>Counts a service's tasks per topology domain (branch), except those that are being replaced.</summary>
 internal sealed class BranchCounts
 {
     private readonly NodePool _pool;

@@ -2,18 +2,18 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Queries the cluster state for the volumes and images that a Docker request on one node affects.</summary>
+/// <summary>Asks a manager whether services use the volumes or images that a Docker request on a node names.</summary>
 [MessagePackObject]
 public sealed record EngineUseRequest
 {
     public const int MaxBytes = 4 * 1024 * 1024;
 
-    /// <summary>Engine names of volumes that are to be deleted.</summary>
+    /// <summary>The volumes to delete, by their names in the Docker engine.</summary>
     [Key(0)] public ImmutableArray<string> RemovedVolumes { get; init; } = [];
 
     [Key(1)] public bool RemovesImages { get; init; }
 
-    /// <summary>Names of volumes to resolve to their current copies.</summary>
+    /// <summary>Volume names to resolve to the engine's volumes that hold their current data.</summary>
     [Key(2)] public ImmutableArray<string> MountedVolumes { get; init; } = [];
 
     /// <summary>The volumes of services that a user has scaled to 0 may be deleted. Version 0.4 keeps them.</summary>
@@ -32,7 +32,7 @@ public sealed record EngineUse
 
     [Key(2)] public ImmutableArray<ResolvedVolume> Mounts { get; init; } = [];
 
-    /// <summary>The pushed images of services that may have no running task for a long time.</summary>
+    /// <summary>Images that no registry has, of services that may have no running task for a long time.</summary>
     [Key(3)] public ImmutableArray<string> IdleImages { get; init; } = [];
 }
 

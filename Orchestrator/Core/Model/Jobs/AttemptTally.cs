@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>The proxied requests and failures of <see cref="AttemptCounters"/>, as a value.</summary>
+/// <summary>Counts the proxy's first attempts to forward requests to tasks, and the failed ones.</summary>
 public readonly record struct AttemptTally(long Attempts, long Failures)
 {
     /// <summary>From 0 to 1; 0 without attempts.</summary>

@@ -4,8 +4,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// A "copy": a named local volume on one node. Most names have one row. Global services, replicas that share a name,
-/// resets (<c>volume reset</c>) and failovers leave several copies, with a row each. A copy is current or stale.
+/// One copy of a named local volume: its data on one node. Most names have one. Global services, replicas that share a
+/// name, <c>volume reset</c> and failovers leave several, with a row each. A copy is current, or stale once replaced.
 /// </summary>
 [MessagePackObject]
 public sealed record Volume : IStoreObject, INamespaced
@@ -60,14 +60,14 @@ public sealed record Volume : IStoreObject, INamespaced
     [Key(16)] public long StoredGeneration { get; init; }
 
     /// <summary>
-    /// The row has no data. It records that the name was removed at <see cref="Generation"/>, when the node may have
-    /// had copies that a restored state lacks.
+    /// The row has no data. It records that the volume was removed at <see cref="Generation"/>, because the node may
+    /// still have copies that a cluster state restored from a backup does not list.
     /// </summary>
     [Key(17)] public bool IsTombstone { get; init; }
 
     /// <summary>
-    /// When the copy last became current or stale, in Unix milliseconds, raised above that of the name's other copies.
-    /// A counter would repeat its values after a cluster restore.
+    /// Orders the copies of a name: when this one last became current or stale, in Unix milliseconds, raised above the
+    /// others' values. A counter would repeat its values after a cluster restore.
     /// </summary>
     public long Generation =>
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);

@@ -4,7 +4,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Derives a service's restrictions: the host permissions that one of its authors lacked. Pure.</summary>
+/// <summary>Restricts a service's host access to that of its authors: the users who wrote its spec. Pure.</summary>
 internal static class AuthorRestrictions
 {
     private static readonly Permission Mounts = new(Verb.Use, HostNeeds.Mount);
@@ -33,7 +33,10 @@ internal static class AuthorRestrictions
         return kept | next.Restrictions | (onlyScales ? 0 : lacked);
     }
 
-    /// <summary>Changing one container does not approve another's volumes, which Docker clients do not show.</summary>
+    /// <summary>
+    /// The mounts have changed, and no container keeps the same mounts with a named volume. Docker clients do not show
+    /// the other containers of a pod, so changing one container must not approve the volumes of another.
+    /// </summary>
     private static bool ReplacesMounts(TaskTemplate old, TaskTemplate next) =>
         !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container =>
             container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())

@@ -8,7 +8,10 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Parses and authorizes a request to restore a volume. <see cref="RestorePlanner"/> decides it.</summary>
+/// <summary>
+/// Parses and authorizes a request to restore volume <c>name</c> from its own backups, or from those of a source
+/// volume. A restore copies files, or runs a command that loads a database dump. See <see cref="RestorePlanner"/>.
+/// </summary>
 internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string name, VolumeRestoreDto dto)
 {
     private readonly string _ns = manager.Namespace;
@@ -28,7 +31,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         var command = BackupRequests.Command(dto.Command);
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
-        // If no service uses the target volume, a temporary (scratch) service loads a dump. It copies this task.
+        // If no service uses the target, a temporary (scratch) service loads the dump. It is cloned from sourceTask.
         var (now, sourceTask) = (manager.Time.GetUtcNow(), planner.ScratchModel(source));
         var run = new BackupRun
         {
@@ -45,8 +48,8 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                 MaxDowntime = BackupSettings.DefaultDowntime,
             },
         };
-        BackupRequests.VolumeName(_ns, name);
-        // Without a command in the request, the policy's restore command may apply. With neither, files are restored.
+        BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
+        // The volume's backup policy may supply the command that the request lacks. With neither, files are restored.
         if (command.IsEmpty)
         {
             run = planner.WithPolicyCommand(planner.WithSiblingLimits(run, IsForbidden), sourceTask);
@@ -60,7 +63,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         return planner.InScratchService(run, sourceTask);
     }
 
-    /// <summary>The volume's tasks may execute what the snapshot holds.</summary>
+    /// <summary>Requires access to the volume's tasks, because they may execute the restored files.</summary>
     private void RequireAccess(string volume)
     {
         foreach (var task in BackupCatalog.ActiveCopies(state, _ns, volume).SelectMany(_users.UsersOf))

@@ -15,12 +15,15 @@ internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, stri
         $"/containers/{Uri.EscapeDataString(Id)}{action}{http.Request.QueryString.ToUriComponent()}";
 }
 
-/// <summary>Finds the node of a container or an exec, in the cluster state or else by querying all engines.</summary>
+/// <summary>
+/// Finds the node of a container or an exec: in the cache or the cluster state, or else by querying all Docker engines.
+/// The state has the containers of tasks, and standalone (<c>docker run</c>) containers.
+/// </summary>
 internal static class ContainerLocator
 {
     private const int ShortId = 12;
 
-    /// <param name="text">a name, id or prefix of an id, optionally after <c>NODE/</c>; or <c>NAME/LINK</c></param>
+    /// <param name="text">a name, id or id prefix, optionally after <c>NODE/</c>; or a <c>--link</c> name</param>
     public static async Task<LocatedContainer> FindAsync(EngineView view, string text, CancellationToken ct)
     {
         var missing = $"No such container: {text}";
@@ -47,7 +50,7 @@ internal static class ContainerLocator
         return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(missing);
     }
 
-    /// <summary>Records whether an engine has a container of this name, other than the one in the state.</summary>
+    /// <summary>Remembers, for when the node is unreachable, whether it has a namesake that the state lacks.</summary>
     public static void RecordName(EngineView view, NodeEngine engine, string name, bool exists)
     {
         var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
@@ -88,8 +91,8 @@ internal static class ContainerLocator
     }
 
     /// <summary>
-    /// An outage must not make an ambiguous name unique. A name that was given directly on an engine may exist on any
-    /// node, so a write needs evidence that a down node lacks it.
+    /// An outage must not make an ambiguous name unique. A name that the state lacks was created directly on an engine,
+    /// and may exist on any node. A write to it therefore needs evidence that each down node lacks the name.
     /// </summary>
     private static void RequireUnambiguousName(EngineView view, EngineResults<JsonNode> results, string name)
     {

@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Api.Gateway;
 
 /// <summary>
-/// Resolves the names in the gateway options of a request. Docker's client does not add the stack's prefix to names in
-/// labels, so such names resolve to the stack's own objects first. A stored name keeps its meaning.
+/// Resolves the secret, config and service names in a service's domain labels. Docker's client does not add the stack's
+/// prefix there, so NAME means STACK_NAME if that exists. A name that the stored spec uses keeps its meaning.
 /// </summary>
 /// <param name="stored">null for a new service</param>
 internal sealed class StackReferences(ManagerContext manager, ServiceSpec? stored)
@@ -31,7 +31,10 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
         return spec with { Labels = labels };
     }
 
-    /// <summary>Docker's client creates services in random order, so the stack's service may not exist yet.</summary>
+    /// <summary>
+    /// Docker's client creates services in random order, so STACK_NAME may not exist yet. The stored spec then decides.
+    /// Failing that, the prefix is added unless NAME exists.
+    /// </summary>
     private string ChooseService(string stack, string name, List<string> storedNames)
     {
         if (SendsFullNames || name.StartsWith($"{stack}_", StringComparison.Ordinal))
@@ -51,11 +54,12 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
         string stack, string kind, string name, Func<string, IStoreObject?> find, IEnumerable<string> storedNames)
     {
         var prefixed = $"{stack}_{name}";
-        // The prefixes of the stacks "a" and "a_b" overlap.
+        // The stacks "a" and "a_b" can both produce the name "a_b_c", so check which stack owns the object.
         if (find(prefixed) is not { } found || (StackObjects.StackOf(found) ?? stack) != stack)
             return name;
         if (find(name) is null)
             return prefixed;
+        // Both names exist.
         if (SendsFullNames)
             return name;
         var chosen = storedNames.Contains(name, StringComparer.OrdinalIgnoreCase) ? name : prefixed;

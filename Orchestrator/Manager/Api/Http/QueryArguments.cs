@@ -36,7 +36,6 @@ internal static class QueryArguments
                 $"{name}: '{text}' is not a valid event cursor: expected a value such as 48123-0");
     }
 
-    /// <param name="kind">the object kind, for the error message</param>
     /// <returns>null if absent</returns>
     public static ulong? Number(this HttpContext http, string name, string kind)
     {
@@ -50,7 +49,6 @@ internal static class QueryArguments
 
     public static string RouteText(this HttpContext http, string name) => (string?)http.Request.RouteValues[name] ?? "";
 
-    /// <param name="kind">the object kind, for the error message</param>
     public static ulong ObjectVersion(this HttpContext http, string kind)
     {
         var text = http.Argument("version");

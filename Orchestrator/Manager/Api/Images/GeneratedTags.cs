@@ -8,9 +8,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Api.Images;
 
 /// <summary>
-/// Resolves the generated tags of a stack's builds, <c>STACK_SERVICE:latest</c>, within a namespace. Builds are pushed
-/// to the nodes, not to a registry. Version 0.3 shared these tags across the cluster. Later versions prefix them with
-/// the namespace (<see cref="PrivateImages"/>), but scripts still use the unprefixed tags. Pure.
+/// Resolves <c>STACK_SERVICE:latest</c>, the tag generated for a stack's build, which is pushed to the nodes and not to
+/// a registry. Version 0.3 shared this tag across the cluster. Later versions store the build under a private name with
+/// the namespace as a prefix (<see cref="PrivateImages"/>), but scripts still use the shared tag. Pure.
 /// </summary>
 internal static class GeneratedTags
 {
@@ -32,7 +32,7 @@ internal static class GeneratedTags
         return ImageCatalog.Find(state, running) ?? latest with { Digest = running.Digest };
     }
 
-    /// <summary>Gives the namespace's builds their private names, and pins all pushed tags.</summary>
+    /// <summary>Replaces shared tags with the namespace's private names, and pins pushed tags to digests.</summary>
     /// <param name="state">as the service's namespace sees it</param>
     /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
     /// <exception cref="ApiException">a build would silently get access that its author lacks</exception>
@@ -59,7 +59,7 @@ internal static class GeneratedTags
         return ImageCatalog.Pin(state, spec, stored);
     }
 
-    /// <summary>The namespace's build, unless the unprefixed tag was pushed for this namespace later.</summary>
+    /// <summary>The namespace's private build, unless the shared tag was pushed later for this namespace.</summary>
     /// <returns>the private name with its digest; null if the name does not mean such a build</returns>
     public static ImageName? PrivateBuildFor(StateSnapshot state, ImageName name)
     {
@@ -70,13 +70,13 @@ internal static class GeneratedTags
         if (shared is null)
             return build.Name;
         if (name.Digest.Length > 0)
-            return null;
+            return null; // the digest names the shared image
         var isCurrent = build.Image.TaggedAt > shared.Image.TaggedAt
             || IsBuildOfOtherNamespace(state, shared.Tag, shared.Name.Digest);
         return isCurrent ? build.Name : null;
     }
 
-    /// <summary>No registry image is hidden: Docker Hub's official names have no underscore.</summary>
+    /// <summary>This cannot shadow a registry's image: Docker Hub's official names have no underscore.</summary>
     /// <param name="ns">the stored name</param>
     /// <returns>null if the name does not have the form of a generated tag</returns>
     public static ImageName? PrivateNameOf(string ns, ImageName name)
@@ -108,7 +108,7 @@ internal static class GeneratedTags
         HostNeeds.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
         || !Dependencies.Of(spec).IsEmpty;
 
-    /// <summary>A trusted author may use host mounts. Any deployer can push a build under any name.</summary>
+    /// <summary>Any deployer can push a build, so it is trusted only once a user with host mounts deploys it.</summary>
     private static bool IsFromTrustedAuthor(StateSnapshot state, ImageName build) => state.Revisions.Values.Any(
         revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes)
             && revision.Spec.Template.AllImages().Contains(build.Text));

@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
-/// <summary>Creates the job of one <c>exec --new</c>, and removes it at the end of the session.</summary>
+/// <summary>The temporary job of one <c>exec --new</c> (like <c>docker compose run</c>). Disposal removes it.</summary>
 internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPlan plan) : IAsyncDisposable
 {
     /// <summary>How long to wait for placement, and for the last task of a crashing service to end.</summary>
@@ -57,7 +57,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
             var reason = task?.Status is { Error.Length: 0 } status ? status.Message : task?.Status.Error;
             throw ApiException.Conflict($"the new task did not start: {reason ?? "it was removed"}");
         }
-        // The leader may have allowed another writer of the data to start before it saw the job.
+        // The job needs its data to itself, but the leader may have started another writer before it saw the job.
         if (plan.IsExclusive && !await manager.WaitUntilAsync(IsOnlyWriter, PlacementTimeout, ct))
             throw ApiException.Conflict("another task has started on the same data: repeat the command");
         return task;

@@ -58,8 +58,8 @@ internal static class VolumeFiles
     }
 
     /// <summary>
-    /// Detects a volume that was wiped: all files, and at least one directory, were created after the given time. A
-    /// spool replaces its files but keeps its directories. False on a file system without creation times.
+    /// Detects a wiped volume: all files, and at least one directory, were created after the given time. A mail or job
+    /// queue also replaces its files, but keeps its directories. False on a file system without creation times.
     /// </summary>
     /// <param name="byteLimit">the result is false if the files have at least this many bytes</param>
     /// <param name="minBytes">below this size, any number of new files suffices</param>

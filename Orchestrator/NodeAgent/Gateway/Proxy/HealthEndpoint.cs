@@ -18,6 +18,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
     /// <summary>Without a health check for this long, no load balancer uses the node.</summary>
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromMinutes(1);
 
+    /// <summary>Without other requests for this long, the load balancer has stopped sending traffic.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);
 
     private static readonly LocalReply Healthy = new(StatusCodes.Status200OK, "ok\n")
@@ -92,8 +93,8 @@ internal sealed class HealthEndpoint(TimeProvider time)
             return NotServing;
         if (hasDaemon && _contact == NodeContact.Connected)
             return Healthy;
-        // All nodes lose the managers together, so one broken site must not take the others out of the load balancer.
-        // A stopped daemon affects only this node, and the other nodes have the site's current tasks.
+        // The routes may be outdated, so probe their tasks. All nodes lose the managers together, so one broken site
+        // must not fail them all. A stopped daemon affects only this node: the others have the site's current tasks.
         var sites = await _backends.ReadAsync(table);
         return sites.AreAllDown || (!hasDaemon && sites.IsRemoteSiteDown) ? Outdated : Healthy;
     }

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// The DNS names of a node's networks, and which clients may resolve them. The daemon replaces the file that holds the
-/// table, and the process that serves DNS then reloads it.
+/// The DNS names of a node's networks. The daemon writes the table to a JSON file, which the DNS server reloads.
+/// "Asker", "client" and "caller" are that file's names for one thing: a container that sends queries.
 /// </summary>
 public sealed record DnsTable
 {
@@ -60,6 +60,7 @@ public sealed record NamedNetwork
     public Dictionary<string, DnsServiceName[]>? ServiceNames { get; init; }
 }
 
+/// <summary>The querying task's own stack, name and service.</summary>
 /// <param name="Stack">empty outside of stacks</param>
 /// <param name="Self">null without a subdomain</param>
 public sealed record DnsCaller(string Stack, DnsSelf? Self, DnsOwnService? Service = null);

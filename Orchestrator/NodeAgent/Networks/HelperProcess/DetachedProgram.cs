@@ -3,10 +3,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>
-/// Starts a process of this program that outlives its parent. It closes its output when it is ready, and writes only
-/// the reason for a failure.
-/// </summary>
+/// <summary>Runs this program detached. The process closes its output when ready, and writes only errors.</summary>
 /// <param name="Settings">its environment variables</param>
 internal sealed record DetachedProgram(
     string Binary, ImmutableArray<string> Arguments, IReadOnlyList<(string Name, string Value)> Settings)
@@ -15,9 +12,7 @@ internal sealed record DetachedProgram(
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Completes when the process is ready or has exited. Not cancellable, because the process would go untracked.
-    /// </summary>
+    /// <summary>Completes when the process is ready or has exited. Cancelling would leave it untracked.</summary>
     /// <param name="netns">the path of its network namespace; empty for the current one</param>
     /// <returns>the process id, and its error output, which is usually empty</returns>
     internal async Task<(int Pid, string Error)> StartAsync(string netns, TimeProvider time)

@@ -7,8 +7,9 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <inheritdoc cref="IImageStore"/>
 /// <remarks>
-/// A pushed image came from a client, not from a registry. A pin (an unstarted container) or an archive (a file from
-/// <c>docker save</c>) protects it from the engine's prune. A peer copy came from another node, after a failed pull.
+/// Tracks the images that swarmnet added to the Docker engine. Each was pulled, pushed (sent by a client, without a
+/// registry), or copied from a peer node after a failed pull. No registry has a pushed image, so an unstarted container
+/// (a pin) or a <c>docker save</c> file (an archive) protects it from <c>docker image prune</c>.
 /// </remarks>
 public sealed class ImageStore(EngineClient client, string recordsPath, TimeProvider time, ILogger log) : IImageStore
 {
@@ -221,7 +222,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
     {
         await RecordPendingAsync(ct);
-        // Later entries may be newer than the list. Loading an archive would take too long here.
+        // Entries added after this point may be newer than the list. Archived images would take too long to reload.
         var before = _records.Entries.RemoveAll(_archives.Has);
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
@@ -244,7 +245,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         throw new RuntimeException(RuntimeFailure.Pending, "waiting for a copy of the pushed image from another node");
     }
 
-    /// <summary>Runs a pull, and records the image unless the host already had that name or content.</summary>
+    /// <summary>Runs a pull, and records the image for pruning unless the host already had its name or ID.</summary>
     /// <param name="pull">returns why it failed, or an empty string</param>
     internal async Task<string> TrackPullAsync(string image, Func<Task<string>> pull, CancellationToken ct)
     {
@@ -269,10 +270,13 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return error;
 
         void Record(ImageInspectResponse pulled) => _records.Update(all =>
-            pulled.ID == previous || (before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID)))
-                ? all
-                : all.RemoveAll(entry => IsPulled(entry, pulled.ID) && entry.Name == name)
-                    .Add(new ImageRecord(name, pulled.ID, time.GetUtcNow())));
+        {
+            var isHostImage = before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID));
+            if (pulled.ID == previous || isHostImage)
+                return all;
+            return all.RemoveAll(entry => IsPulled(entry, pulled.ID) && entry.Name == name)
+                .Add(new ImageRecord(name, pulled.ID, time.GetUtcNow()));
+        });
     }
 
     /// <summary>The tag alone proves nothing, because a deployer can push an image of that name.</summary>
@@ -336,7 +340,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         }
     }
 
-    /// <summary>The user's tag moves to the latest push, unless the host uses it for an image of its own.</summary>
+    /// <summary>The latest push takes the user's tag; in the engine too, unless a host image has that tag.</summary>
     private async Task RecordAsync(ImageRecord added, CancellationToken ct)
     {
         var tag = added.Tag;
@@ -389,7 +393,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return null;
     }
 
-    /// <summary>A prune removes all but one of the names of a pinned image, or the pin and the image.</summary>
+    /// <summary>Undoes the engine's prune, which untags a pinned image, or removes both pin and image.</summary>
     private async Task<ImageInspectResponse?> RestoreNameAsync(string name, CancellationToken ct)
     {
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);

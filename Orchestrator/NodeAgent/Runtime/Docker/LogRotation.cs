@@ -3,10 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Limits the log of a container that would otherwise grow without bounds. The driver stays <c>json-file</c>, because
-/// log shippers read its files.
-/// </summary>
+/// <summary>Caps an otherwise unbounded container log. Keeps <c>json-file</c>, whose files log shippers read.</summary>
 internal sealed class LogRotation(EngineClient client, ClusterId cluster)
 {
     private const string Driver = "json-file";

@@ -4,10 +4,7 @@ using System.Threading.Channels;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Reports which tasks changed, using one inotify instance on the flat directory of marker files. A periodic sweep
-/// over all tasks catches dropped events.
-/// </summary>
+/// <summary>Reports changed tasks through inotify on marker files. A periodic sweep catches dropped events.</summary>
 internal sealed class ChangeFeed(string root, TimeProvider time)
 {
     private const int MaxPending = 1024;

@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 
 internal sealed record NodeLabelStep(NodeDto Node, IReadOnlyDictionary<string, string> Added);
 
-/// <summary>The node labels, networks, configs and secrets that swarmnet lacks. Creating them stops nothing.</summary>
+/// <summary>Node labels, networks, configs and secrets to copy from Swarm (Old). Copying stops nothing.</summary>
 internal sealed class ObjectPlan
 {
     /// <summary>Marks a Swarm node that a rollback has paused.</summary>
@@ -17,7 +17,7 @@ internal sealed class ObjectPlan
     private readonly ImportState _state;
     private readonly HashSet<string> _usedSecrets;
 
-    /// <param name="units">stacks and services outside stacks; null for all, including unused objects</param>
+    /// <param name="units">the stacks and stackless services to import; null for all, with unused objects</param>
     public ObjectPlan(ImportState state, IReadOnlyList<string>? units)
     {
         _state = state;
@@ -38,9 +38,10 @@ internal sealed class ObjectPlan
             AddConfig(config);
         foreach (var secret in Selected(old.Secrets, secrets))
             AddSecret(secret);
-        // Automatic subnets must not take the fixed ones.
+        // Networks with fixed subnets come first, so that no automatic subnet takes their range.
         Networks = [.. Networks.OrderBy(network => network.Ipam is null)];
 
+        // An object that no selected service uses is imported with its stack or, without a stack, by a full import.
         bool IsSelected(bool isUsed, IReadOnlyDictionary<string, string>? labels) => isUsed
             || (StackNames.Of(labels) is { } stack ? units?.Contains(stack) != false && !state.IsMoved(stack)
                 : units is null);
@@ -63,7 +64,7 @@ internal sealed class ObjectPlan
 
     public bool IsUsed(TaskFileDto secret) => _usedSecrets.Contains(secret.Spec.Name!);
 
-    /// <summary>A task would get the expanded template, or the driver's value for that task.</summary>
+    /// <summary>The user must supply the data: a task sees only the expanded template, or a driver's value.</summary>
     public static bool NeedsFile(TaskFileDto secret) =>
         secret.Spec.Templating?.Name is { Length: > 0 } || secret.Spec.Driver?.Name is { Length: > 0 };
 
