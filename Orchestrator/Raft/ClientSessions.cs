@@ -54,7 +54,6 @@ internal sealed class ClientSessions(
         Clients = [.. _byUse.Select(ClientImage.Of)],
     };
 
-    /// <summary>Replaces all sessions with those of a snapshot.</summary>
     public void Restore(SessionsImage image)
     {
         _byClient.Clear();

@@ -3,7 +3,6 @@ namespace Orchestrator.Raft;
 /// <summary>Tracks the time without a leader, to decide when requests should fail. For the node's loop only.</summary>
 internal sealed class LeaderlessTimer(NodeLoopContext context)
 {
-    /// <summary>The number of failed elections after which pending requests fail.</summary>
     private const int MaxFailedElections = 3;
 
     private readonly RaftNodeOptions _options = context.Options;
@@ -17,10 +16,7 @@ internal sealed class LeaderlessTimer(NodeLoopContext context)
             _since = now;
     }
 
-    /// <summary>
-    /// Why new requests should fail immediately: an election has failed, or there is no quorum. Null while there is a
-    /// leader or one is expected soon.
-    /// </summary>
+    /// <summary>Why new requests should fail at once; null while there is a leader or one is expected soon.</summary>
     public string? FailFastReason(long now)
     {
         var leaderless = now - _since;

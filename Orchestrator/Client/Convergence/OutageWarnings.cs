@@ -5,7 +5,7 @@ internal static class OutageWarnings
 {
     private const int MaxNamed = 5;
 
-    /// <summary>A slot whose old task still ran is included: the stop may have followed the last poll.</summary>
+    /// <summary>Lists replicas whose new task waits to start: the old one may have stopped unobserved.</summary>
     public static IEnumerable<string> Of(Observation? service)
     {
         if (service is not { UpdateState: "updating" or "rollback_started" })

@@ -2,7 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>The backup policy of a volume, of per-replica volumes (a slot template), or of the cluster state.</summary>
+/// <summary>The backup policy of a volume, or of the cluster state. A name with <c>{{.Task.Slot}}</c> (a slot
+/// template) covers one volume for each replica (member).</summary>
 public sealed record BackupPolicyDto
 {
     /// <summary>Read-only. Empty for the cluster state.</summary>
@@ -13,19 +14,15 @@ public sealed record BackupPolicyDto
     /// <summary><c>stop</c> (default), <c>command</c> or <c>live</c>.</summary>
     public string? Consistency { get; set; }
 
-    /// <summary>
-    /// Runs in the task, and writes the dump to standard output. If absent with the consistency <c>command</c>, the
-    /// stored command stays, with the permissions of its author.
-    /// </summary>
+    /// <summary>Runs in the task, and writes the dump to standard output. If absent with the consistency
+    /// <c>command</c>, the stored command stays, with the permissions of its author.</summary>
     public IReadOnlyList<string>? Command { get; set; }
 
     /// <summary>Reads a dump from standard input. If absent in a policy with a command, the stored one stays.</summary>
     public IReadOnlyList<string>? RestoreCommand { get; set; }
 
-    /// <summary>
-    /// <c>all</c> (default), or <c>one</c> to dump one ready member of a slot template. If absent in a policy with a
-    /// command, the stored value stays.
-    /// </summary>
+    /// <summary><c>all</c> (default), or <c>one</c> to dump only one ready replica. If absent in a policy with a
+    /// command, the stored value stays.</summary>
     public string? Members { get; set; }
 
     /// <summary>The stack whose files declare the policy. If absent, the stored value stays.</summary>
@@ -133,6 +130,7 @@ public sealed record BackupRunDto
     /// <summary>The end of a dump command's standard error, or how to undo a restore.</summary>
     public string? Note { get; set; }
 
+    /// <summary>Why the run is waiting.</summary>
     public string? Waiting { get; set; }
 
     public string? Error { get; set; }

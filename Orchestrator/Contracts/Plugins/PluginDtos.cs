@@ -7,8 +7,7 @@ public sealed record ClusterPluginDto
 {
     public string Name { get; set; } = "";
 
-    /// <summary>Like the author and the description, from the responding manager's manifest, else another node's.
-    /// </summary>
+    /// <summary>This and the next two come from the responding manager's manifest, or else another node's.</summary>
     public string Version { get; set; } = "";
 
     public string Author { get; set; } = "";
@@ -24,8 +23,7 @@ public sealed record ClusterPluginDto
     /// <summary>The timeout of each call, in nanoseconds.</summary>
     public long Timeout { get; set; }
 
-    /// <summary><c>refuse</c> or <c>allow</c>: what happens to writes while an admission plugin is unavailable.
-    /// </summary>
+    /// <summary><c>refuse</c> or <c>allow</c> writes while an admission plugin is unavailable.</summary>
     public string OnFailure { get; set; } = "refuse";
 
     public IReadOnlyList<PluginSettingDto> Settings { get; set; } = [];

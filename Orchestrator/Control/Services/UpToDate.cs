@@ -14,7 +14,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
 
     public bool Includes(ServiceTask task) => RunsTemplate(task) || AwaitsDeletion(task);
 
-    /// <summary>Unlike <see cref="Includes"/>, false for an old pod that the strategy OnDelete keeps.</summary>
+    /// <summary>Unlike <see cref="Includes"/>, false for an old task kept by Kubernetes' OnDelete strategy.</summary>
     public bool RunsTemplate(ServiceTask task) => task.Revision == service.TemplateRevision
         || (IsEquivalent(task) && (task.Status.State.IsTerminal()
             || (task.NodeId is { } id && state.Node(id) is { } node && PlacementFit.Allows(node, service.Spec))));
@@ -39,7 +39,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         return isEquivalent;
     }
 
-    /// <summary>Otherwise a manager before 0.4 reports the task as outdated, and its clients wait forever.</summary>
+    /// <summary>Managers before 0.4 compare these too. If they see an outdated task, clients wait forever.</summary>
     private static bool HaveSameAliasesAndPorts(ServiceSpec first, ServiceSpec other) =>
         (first.Endpoint?.Ports ?? []).SequenceEqual(other.Endpoint?.Ports ?? [])
         && first.Template.Networks.Zip(other.Template.Networks)

@@ -3,9 +3,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Reconciles a node's volume rows with the inventory that the node reports. The keys are node IDs. Each row is a copy:
-/// a named volume on one node. Tasks use active copies; a stale copy was replaced, but keeps its data. Also releases
-/// the holds (reservations of a copy) of backups, restores and moves that are over.
+/// Reconciles the stored volume records (rows) of a node with the volumes that the node reports. The keys are node IDs.
+/// Each row is a "copy": the local volume of that name on one node. Tasks use active copies; a stale copy was replaced,
+/// but keeps its data. A "hold" locks a copy for a backup, restore or move, and is released here once that has ended.
 /// </summary>
 public sealed class VolumeController : IController
 {
@@ -32,8 +32,8 @@ public sealed class VolumeController : IController
     }
 
     /// <summary>
-    /// The nodes to check with <see cref="VolumeRecovery"/>. All are checked when a namespace changes, since a cluster
-    /// restore may have lost it, and after a node's first report, which may list the replacement of another's copy.
+    /// The nodes that may report volumes which a restored cluster backup lacks. All are checked when a namespace
+    /// changes (the restore may have lost it), and after any node's first report, which may supersede another's copy.
     /// </summary>
     private static IEnumerable<string> NodesToRecover(StateChange change, StateSnapshot before)
     {
@@ -83,7 +83,7 @@ public sealed class VolumeController : IController
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 
-    /// <summary>A row follows its rejoined host before it can be deleted together with its removed node.</summary>
+    /// <summary>Rejoins are checked before deletions: a host with a new node ID still has its data.</summary>
     /// <param name="node">null if it was removed</param>
     private static void DecideFor(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
     {
@@ -91,7 +91,7 @@ public sealed class VolumeController : IController
         if (volume.IsTombstone)
             Tombstones.DeleteIfObsolete(draft, volume, node); // the row has no data, and only records a removal
         else if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
-            VolumeHolds.ReleaseAndKeep(draft, volume);
+            VolumeHolds.ReleaseAndKeep(draft, volume); // even a partial copy may be all that is left of the data
         else if (VolumeHolds.IsAbandoned(state, volume))
             VolumeHolds.Release(draft, volume);
         else if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
@@ -111,8 +111,8 @@ public sealed class VolumeController : IController
     }
 
     /// <summary>
-    /// A stale copy was deleted through Docker. Without an intact current copy its row stays: the row records a reset,
-    /// and the engine's disk may only be unmounted.
+    /// A stale copy was deleted through Docker, and an intact active copy exists. Without one the row stays: it records
+    /// a <c>volume reset</c>, and the engine's disk may only be unmounted.
     /// </summary>
     private static bool WasPruned(StateSnapshot state, VolumeDraft draft, Volume volume)
     {
@@ -124,11 +124,13 @@ public sealed class VolumeController : IController
             && draft.CopiesOf(volume.Name).Any(copy => copy.IsActive && copy.IsCreated && !users.IsMissing(copy));
     }
 
+    /// <summary>Applies the node's report: the result of a pending removal, or else the label and host name.</summary>
     private static void Reconcile(VolumeDraft draft, Volume volume, Node node)
     {
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
         var result = inventory?.Removals.FirstOrDefault(removal => removal.Removal == volume.Removal);
+        // An existing volume with a non-local driver is not tied to this node, so it needs no row.
         var isRemote = found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive;
         if (result is { Error.Length: 0 } || isRemote)
             draft.Delete(volume);
@@ -146,7 +148,7 @@ public sealed class VolumeController : IController
             });
     }
 
-    /// <summary>A task has taken another copy while the removal was pending.</summary>
+    /// <summary>Whether tasks switched to the other copy while the removal was pending.</summary>
     private static bool Replaces(Volume other, Volume removed) => other.IsActive
         && (other.NodeId == removed.NodeId || (other.IsBound && !removed.IsPerNode)
             || other.Slots.Intersect(removed.Slots).Any());

@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Updates volumes from the statuses of their tasks. It runs in the transaction that stores the statuses, because an
-/// ended task may be deleted before a controller sees it. A copy is a named volume on one node. Pure.
+/// Updates volume records from task statuses, in the transaction that stores the statuses: an ended task may be deleted
+/// before a controller sees it. Each record is a "copy", the local volume of that name on one node. Pure.
 /// </summary>
 public static class VolumeProgress
 {
@@ -19,7 +19,7 @@ public static class VolumeProgress
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
                 Update(state, draft, task, mount, neverCreated);
-        // A task that resumed during a backup, restore or move may have changed the data that its hold had reserved.
+        // A backup, restore or move stops the tasks and locks ("holds") the copy. A resumed task may have changed it.
         foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
             if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
                 draft.Put(held with { Hold = hold with { IsBroken = true } });
@@ -44,7 +44,7 @@ public static class VolumeProgress
             CompleteFailover(state, draft, volume, slot);
         if (volume.IsCreated || DumpLoads.IsLoading(volume) || !IsRejectedOrShutDown(task))
             return;
-        // A first task with a wrong image must not pin the service to a node that has no data.
+        // Forget a volume that was never created, or a first task with a wrong image would pin its service here.
         neverCreated.Add(task.Id);
         if (VolumeMounts.TasksOn(state, volume).All(t => neverCreated.Contains(t.Id) || IsRejectedOrShutDown(t)))
             draft.Delete(volume);
@@ -56,12 +56,13 @@ public static class VolumeProgress
     private static bool IsRejectedOrShutDown(ServiceTask task) =>
         task.Status.State is TaskState.Rejected or TaskState.Shutdown;
 
-    /// <summary>The slot changes copies only now that its new task runs: until then the old node may return.</summary>
+    /// <summary>Moves a slot, such as <c>db.1</c>, once its new task runs: until then its node may return.</summary>
     private static void CompleteFailover(StateSnapshot state, VolumeDraft draft, Volume target, string slot)
     {
         if (draft.OfSlot(target.Name, slot) is { } source)
         {
             var remaining = source.Slots.Remove(slot);
+            // The only copy (IsBound) becomes stale unless a slot of an existing service still uses it.
             var isReplaced = source.IsBound
                 && remaining.All(
                     other => state.In(source.Namespace).ServiceNamed(other[..other.LastIndexOf('.')]) is null);

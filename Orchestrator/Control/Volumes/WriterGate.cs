@@ -7,10 +7,10 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Delays the start of a volume's single writer (<see cref="WritableMounts"/>) while a predecessor may still run on a
-/// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping source
-/// (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all namespaces, so
-/// a predecessor may belong to another one. An exclusive task of <c>exec --new</c> counts too.
+/// Delays the start of the single writer of a volume or host path (a mount's source) while a predecessor may still
+/// run. That is an earlier task of its slot (replica number), or a writer of an overlapping source whose slot or
+/// service was removed, in any namespace, since all share the host's paths. The task of an exclusive one-off job
+/// (<c>exec --new</c>) counts too.
 /// </summary>
 public sealed class WriterGate
 {
@@ -24,7 +24,7 @@ public sealed class WriterGate
     {
         _state = state;
         _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
-        var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray();
+        var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray(); // not being shut down
         var slots = active.Select(task => task.SlotKey).ToHashSet();
         _removedBySource = tasks.Where(task => !slots.Contains(task.SlotKey))
             .Concat(TasksOfRemovedServices(state.Unscoped))
@@ -37,10 +37,10 @@ public sealed class WriterGate
     }
 
     /// <summary>
-    /// With a possible predecessor, the decision waits until the task is prepared. Only then are its node and sources
-    /// known, and a lost node may return in the meantime.
+    /// If any predecessor is possible, the task is blocked until it is Ready (prepared, but not started) on a live
+    /// node. Only then are its node and sources known, and a predecessor's lost node may return in the meantime.
     /// </summary>
-    /// <param name="awaited">a predecessor that the task's node waits for</param>
+    /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it</param>
     public bool Blocks(ServiceTask task, ServiceTask? awaited = null) =>
         (_liveBySlot.Contains(task.SlotKey) || _removedBySource.Count > 0)
         && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task)
@@ -55,7 +55,7 @@ public sealed class WriterGate
             && gate.SourcesOf(task).Any(other => MountSources.Overlap(source, other)));
     }
 
-    /// <returns>null when none runs on a reachable node</returns>
+    /// <returns>null if none may still run: on a reachable node, or unfenced on an unreachable one</returns>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id)
         .Concat(
@@ -68,13 +68,17 @@ public sealed class WriterGate
         .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayStillRun(_state, old));
 
     /// <summary>
-    /// A service that already runs other writers of the source need not wait for one more, and a global service has
-    /// one writer per node. Without these exceptions one hung engine would block such a service on all nodes.
+    /// Writers of different services on one node always conflict. Otherwise there are two exceptions, without which one
+    /// hung engine would block a service on all nodes: the service already runs other writers of the source
+    /// (<paramref name="isShared"/>), or both tasks belong to global services, which have one writer per node.
     /// </summary>
-    private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared) => old.ServiceId == task.ServiceId
-        ? !isShared
-        : (old.NodeId ?? old.PinnedNode) == task.NodeId
-            || (!isShared && (old.PinnedNode is null || task.PinnedNode is null));
+    private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared)
+    {
+        if (old.ServiceId == task.ServiceId)
+            return !isShared;
+        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null;
+        return (old.NodeId ?? old.PinnedNode) == task.NodeId || (!isShared && !areBothGlobal);
+    }
 
     /// <summary>Allowed to start, and not ended. Even a removed service's pending task may still be placed.</summary>
     public static bool MayRun(ServiceTask task) => task.MayStart && !task.Status.State.IsTerminal();

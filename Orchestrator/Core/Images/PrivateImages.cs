@@ -30,8 +30,8 @@ public static class PrivateImages
         return owner.Length == 0 || repository.Contains('/', StringComparison.Ordinal) ? null : owner;
     }
 
-    /// <summary>Only administrators push shared images, so those may reuse any layer.</summary>
-    /// <param name="names">the names of an image on the node, whose layers would be reused</param>
+    /// <summary>A namespace's image may reuse its own and shared layers. An administrator's shared one, any.</summary>
+    /// <param name="names">those of the image whose layers would be reused; <c>&lt;none&gt;</c> does not count</param>
     public static bool MayReuse(string image, params IEnumerable<string> names) => OwnerOf(image) is not { } owner
         || names.Any(name => !name.StartsWith('<') && (OwnerOf(name) ?? owner) == owner);
 

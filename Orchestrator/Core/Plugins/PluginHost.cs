@@ -6,10 +6,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>
-/// Owns one <see cref="PluginRunner"/> for each plugin that this daemon should run. It has no loop of its own. Only
-/// calls and disposal wait for a plugin.
-/// </summary>
+/// <summary>Owns a <see cref="PluginRunner"/> per plugin. Only calls and disposal wait for a plugin.</summary>
 [SupportedOSPlatform("linux")]
 public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILogger log) : IPlugins, IAsyncDisposable
 {
@@ -29,7 +26,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
     /// <summary>The plugins that the cluster has enabled for this node.</summary>
     public ImmutableArray<PluginReport> Supervised => [.. _current.Runners.Select(runner => runner.Report)];
 
-    /// <summary>The plugins of <see cref="StartLocal"/>.</summary>
+    /// <summary>The plugins that this host's own settings require, such as for discovery.</summary>
     public ImmutableArray<PluginReport> Local
     {
         get
@@ -52,7 +49,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
         }
     }
 
-    /// <summary>Sets the plugins from a manager's own state, which replace the assigned ones.</summary>
+    /// <summary>Sets the plugins from a manager's Raft state, which take precedence over the assigned ones.</summary>
     /// <param name="plugins">null when the node stops being a manager</param>
     public void Replicate(ImmutableArray<PluginRecord>? plugins)
     {
@@ -63,7 +60,6 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
         }
     }
 
-    /// <summary>Reads the plugin directory, and adds the state of the processes.</summary>
     /// <param name="name">empty for all plugins</param>
     public ImmutableArray<PluginReport> Inspect(string name)
     {

@@ -24,7 +24,7 @@ public static class CaCatchUp
         {
             using var root = CertificateAuthority.ReadCertificate(pem);
             if (CertificateCheck.OfNode(leaf, root, cluster.Id, CertificateCheck.ClientAuthentication) is null)
-                return response;
+                return response; // the certificate is still valid, so the node only needs the roots
         }
         if (PeerIdentity.Of(leaf) is not { } peer || peer.ClusterId != cluster.Id || find(peer.NodeId) is not { } node
             || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate))
@@ -46,17 +46,16 @@ public static class CaCatchUp
     {
         var trusted = identity.RootPems;
         var proven = trusted.ToList();
+        // A succession is a new CA certificate, signed by the previous CA.
         foreach (var succession in response.Successions.TakeLast(CaRotations.KeptSuccessions))
             if (proven.Exists(ca => CertificateAuthority.HasSigned(ca, succession)))
                 proven.Add(succession.CaCertificate);
         if (!response.Roots.All(proven.Contains))
             throw new InvalidDataException("its CA is not a successor of the CA that this node trusts");
         if (response.Certificate.Length == 0)
-        {
             return response.Roots.All(trusted.Contains)
                 ? null
                 : identity.With(identity.CertificatePem, trusted.Concat(response.Roots));
-        }
         var next = identity.With(response.Certificate, response.Roots);
         if (next.NodeId == identity.NodeId && next.ClusterId == identity.ClusterId
             && next.Tls.Issuer != identity.Tls.Issuer)

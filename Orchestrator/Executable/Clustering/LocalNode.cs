@@ -54,7 +54,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
     private string? _joinKey;
 
-    /// <summary>The membership that waits for the unlock key, while autolock (the seal) encrypts its keys.</summary>
+    /// <summary>The membership that waits for the unlock key. <see cref="HostContext.Seal"/> is autolock.</summary>
     private volatile StoredNode? _locked;
 
     public LocalNode(HostContext context)
@@ -297,6 +297,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (current.Manager is { Replica.IsOnlyMember: false } manager)
             await _leaving.StepDownAsync(ContextOf(manager), manager.Replica, ct);
         await _leaving.StopTasksAsync(current, force, ct);
+        // A clone shares its identity with another host, which the managers must not mark as having left.
         if (current.Agent.SessionFailure is not { IsClone: true })
             await ClusterJoin.NotifyLeaveAsync(current, _context, ct);
         _rejoin.KeepIfExpired(current);
@@ -412,7 +413,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Starts or stops the manager to match the node's desired role, until cancelled.</summary>
     public Task ReconcileRoleAsync(CancellationToken ct) => _roles.RunAsync(TryReconcileRoleAsync, ct);
 
-    /// <summary>Fencing while locked: stops exclusive tasks (at most one per slot) when their lease expires.</summary>
+    /// <summary>No agent runs while locked, so this stops at-most-once tasks when their lease expires.</summary>
     public async Task FenceWhileLockedAsync(CancellationToken ct)
     {
         var fence = new LockedFence(_paths.Agent, HostUptime.Read, _context.Time, _logger);

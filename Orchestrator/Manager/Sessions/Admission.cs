@@ -9,7 +9,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Handles node joins, certificate renewals and leaves.</summary>
+/// <summary>Handles node joins, certificate renewals and leaves. Unrelated to admission plugins.</summary>
 internal sealed partial class Admission(DispatchingContext context, NodeWriter nodes, ILogger logger)
 {
     private const int MaxHostnameLength = 253;
@@ -182,11 +182,9 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         if (!JoinToken.TryParse(text, out var token, out var problem))
             throw Malformed(problem);
         if (!token.IsFor(ca.Certificate))
-        {
             throw Refused(
                 StatusCodes.Status403Forbidden,
                 "the join token belongs to another cluster: get the token from a manager of this cluster");
-        }
         return token.RoleIn(cluster) ?? throw Refused(
             StatusCodes.Status403Forbidden,
             "the join token is not valid and may have been rotated: `swarmnet join-token worker` (or manager) on a "

@@ -13,9 +13,22 @@ internal static class NodeChanges
 
     /// <summary>The node has a session.</summary>
     /// <param name="address">IP address that the manager sees</param>
-    /// <param name="state">its format version limits the stored fields to those that all managers can read</param>
     public static Node? Connected(
         Node node, NodeDescription description, string address, DateTimeOffset now, StateSnapshot state)
+    {
+        description = ToStorable(description, node, state);
+        // The number determines the node's overlay addresses.
+        var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
+        var status = node.IsReady
+            ? node.Status with { Address = address }
+            : new NodeStatus { State = NodeState.Ready, Address = address, Since = now };
+        return status == node.Status && number == node.Number && Canonical.Same(description, node.Description)
+            ? null
+            : node with { Status = status, Description = description, Number = number, Meta = node.Meta.Touched(now) };
+    }
+
+    /// <summary>Drops the fields that the oldest manager cannot read, according to the store's format.</summary>
+    private static NodeDescription ToStorable(NodeDescription description, Node node, StateSnapshot state)
     {
         if (state.Format < Formats.Networks && description.Networking is not null)
             description = description with { Networking = null };
@@ -32,18 +45,7 @@ internal static class NodeChanges
         if (state.Format < Formats.Version05 && description.Networking is { } observed)
             description = description with { Networking = observed with { FailingRoutes = [], UnreachablePeers = [] } };
         // A version 0.2 leader would ignore memory pressure, and its managers would derive different events.
-        if (state.Format < Formats.Usage)
-            description = description.WithMemoryPressure("");
-        var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
-        var status = node.IsReady
-            ? node.Status with { Address = address }
-            : new NodeStatus { State = NodeState.Ready, Address = address, Since = now };
-        return status == node.Status && number == node.Number && Canonical.Same(description, node.Description)
-            ? null
-            : node with
-            {
-                Status = status, Description = description, Number = number, Meta = node.Meta.Touched(now),
-            };
+        return state.Format < Formats.Usage ? description.WithMemoryPressure("") : description;
     }
 
     /// <summary>The node has missed heartbeats, but is not yet considered down.</summary>
@@ -68,7 +70,7 @@ internal static class NodeChanges
         ? Down(node, $"{HeartbeatFailure}; {ReleasedTexts.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
         : Down(node, HeartbeatFailure, now);
 
-    /// <summary>The node has left the cluster after stopping its tasks, so exclusive tasks can be replaced.</summary>
+    /// <summary>The node stopped its tasks and left. It counts as fenced, so at-most-once tasks can move.</summary>
     public static Node? Left(Node node, bool hasExclusiveTasks, DateTimeOffset now)
     {
         var left = Down(node, ReleasedTexts.NodeLeft, now, NodeConditions.Left);

@@ -1,9 +1,9 @@
 namespace Orchestrator.NodeAgent.Traffic;
 
 /// <summary>
-/// Adds up the increases of each proxy process, so that totals do not fall when a proxy is replaced. The requests that
-/// a proxy serves between the last reading and its exit are lost. A series is a service and its caller, by name.
-/// Attempts are the first tries of requests, per service revision. Not thread-safe.
+/// Sums the counters of a node's proxy processes, so that totals do not fall when a proxy is replaced. Requests between
+/// a proxy's last reading and its exit are lost. It keeps Prometheus series (per service and caller), a sliding window
+/// of recent requests, and the first attempts of requests per service revision. Not thread-safe.
 /// </summary>
 /// <param name="skipsFirst">
 /// set if proxies predate this object: Prometheus would read their old counts as an increase after a daemon restart
@@ -15,7 +15,7 @@ internal sealed class TrafficAccumulator(bool skipsFirst)
     /// <summary>Readings within this time share an interval, which bounds the number of intervals.</summary>
     private static readonly TimeSpan Resolution = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long idle rows are kept, and proxies that are missing but may only have missed a reading.</summary>
+    /// <summary>How long idle counters are kept, and those of an absent proxy, which may report again.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, Stamped<ProxyReport>> _proxies = new(StringComparer.Ordinal);
@@ -32,6 +32,7 @@ internal sealed class TrafficAccumulator(bool skipsFirst)
 
     public bool HasProxy => !_current.IsEmpty;
 
+    /// <summary>The tasks that a circuit breaker has taken out of load balancing.</summary>
     public ImmutableArray<TaskId> Ejected =>
         [.. _current.Where(report => !report.IsDraining).SelectMany(report => report.Ejected).Distinct()];
 

@@ -36,10 +36,7 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
         progress.Cursor = cursor;
     }
 
-    /// <summary>
-    /// The first entry to keep so that a peer that is receiving a snapshot or catching up can continue from the log,
-    /// without needing another snapshot.
-    /// </summary>
+    /// <summary>The first entry to keep, so that no active peer that is catching up needs another snapshot.</summary>
     public ulong KeepFrom(ulong index)
     {
         foreach (var progress in table.Members)
@@ -59,7 +56,8 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
             state.Self, read.To, state.Term, read.Position, read.Offset, total, bytes) { Membership = membership });
     }
 
-    /// <returns>false if this leader cannot read its newest snapshot</returns>
+    /// <summary>Restarts a transfer whose snapshot is unreadable.</summary>
+    /// <returns>false if that is this leader's newest snapshot</returns>
     public bool TryRestart(SnapshotRead read)
     {
         if (PeerAwaiting(read) is not { } progress)

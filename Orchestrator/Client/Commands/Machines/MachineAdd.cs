@@ -61,13 +61,13 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
 
     private async Task AddAsync(BinarySource source, CancellationToken ct)
     {
-        // Use the selected cluster, or else that of a manager among the hosts, or else create one.
+        // The cluster is the selected context's, or that of a manager among the hosts, or new (the founder's).
         var selected = run.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(run, ct);
         await group.ConnectAsync(ct);
         var binaries = await source.LoadAsync(group, ct);
         var manager = selected is not null ? null : group.All.Take(run.Has(NewCluster) ? 1 : group.All.Count)
             .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
-        // Never a later host: if the first is only unreachable, that would create a second cluster.
+        // Only the first host may create a cluster: if it is merely unreachable, another would create a second one.
         var founder = selected is null && manager is null ? group.All[0] : null;
         if (founder is not null && !run.Has(NewCluster))
             RefuseSecondCluster();
@@ -83,7 +83,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         var context = manager is null || run.IsOn(NoContext)
             ? null
             : new MachineContext(run, manager, run.Text(NewCluster));
-        // A repeated command finds its context, or was interrupted before a second host joined.
+        // An existing cluster is accepted only on a rerun: its context exists, or no second host has joined yet.
         if (run.Has(NewCluster) && nodes.Count > 1 && context is { Exists: false })
             throw new CliException(
                 ExitCode.Conflict, $"{manager!.Name} is a manager of an existing cluster; nothing was changed", null,

@@ -4,7 +4,7 @@ using Orchestrator.Client.Kubernetes;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Translates the manifests of a stack against the state of their namespaces. Nothing is changed.</summary>
+/// <summary>Computes, per namespace, the changes that Kubernetes manifests need. Nothing is applied.</summary>
 internal static class ManifestSteps
 {
     public static async Task<IReadOnlyList<NamespaceStep>> CreateAsync(
@@ -36,6 +36,7 @@ internal static class ManifestSteps
         var release = new HelmRelease(ns, state);
         state = await state.CompareSecretsAsync(run, release.Plan, ct);
         var step = await CheckAsync(release);
+        // What looked like a repeat of the last Helm release changes a secret or an image, say: plan an upgrade.
         if (release.MissesUpgrade(step.Steps))
             step = await CheckAsync(new HelmRelease(ns, state, missed: release));
         ComposeFiles.Warn(run, ChartPasswords.Warnings(ns, step.Steps));

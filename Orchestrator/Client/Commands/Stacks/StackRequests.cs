@@ -11,9 +11,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Turns the steps of one namespace into requests, in this order: networks, secrets and configs, services, backup
-/// policies, removals. A service name is like a Kubernetes Service. Binding a path ties a bind mount to the node that
-/// has its data. Parking gives a service interim domains, so that two services can swap theirs.
+/// Turns the changes of one namespace (<see cref="StackSteps"/>) into API requests, in this order: networks, secrets
+/// and configs, services, backup policies, removals. A "service name" is an object like a Kubernetes Service.
 /// </summary>
 internal sealed class StackRequests
 {
@@ -31,27 +30,19 @@ internal sealed class StackRequests
         _secrets = new FileRequests(ns, TaskFileClient.Secret, Steps.Secrets);
         _configs = new FileRequests(ns, TaskFileClient.Config, Steps.Configs);
         Namespace = ns.IsNew || ns.Quota is not null ? WriteNamespace() : null;
-        var names = Steps.Names.Zip(ns.Plan.ServiceNames).Where(pair => pair.First.IsChange)
+        var namesByIsNew = Steps.Names.Zip(ns.Plan.ServiceNames).Where(pair => pair.First.IsChange)
             .ToLookup(pair => pair.First.Before is null);
-        var replaced = Steps.ReplacedWriters();
+        var replaced = Steps.ReplacedWriters(); // removed early, because another service takes over their data
         Add(Steps.Networks.Select(CreateNetwork));
-        // Version 0.3 cannot preview new names. If it refuses one, nothing that runs has changed yet.
-        Add(names[true].Select(pair => WriteName(pair.First, pair.Second.Location)));
+        // New names come early: version 0.3 cannot validate them in advance, and a refusal must leave tasks unchanged.
+        Add(namesByIsNew[true].Select(pair => WriteName(pair.First, pair.Second.Location)));
         Add(_secrets.Writes(ns.Plan.Secrets));
         Add(_configs.Writes(ns.Plan.Configs));
         Add(replaced.Select(service => RemoveService(service, DeploymentPhases.Change)));
         Add(BindPaths());
-        // Tasks resolve these names as soon as they start.
-        Add(names[false].Select(pair => WriteName(pair.First, pair.Second.Location)));
-        var parked = DomainSwaps.Park([.. Steps.Services.Select(
-            step => new DomainSwaps.Update(step.Name, step.Before?.Spec.Labels, step.Wanted.Labels))]);
-        foreach (var (index, planned) in ns.Plan.Services.Index())
-        {
-            if (parked.TryGetValue(Steps.Services[index].Name, out var domains))
-                Add([ParkDomains(Steps.Services[index].Before!, domains)]);
-            _services.Add(WriteService(planned, index));
-            Add([_services[index]]);
-        }
+        // Changed names precede the services, whose tasks resolve them as soon as they start.
+        Add(namesByIsNew[false].Select(pair => WriteName(pair.First, pair.Second.Location)));
+        AddServices();
         var backups = new BackupPolicyRequests(ns);
         Add(backups.Writes([.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
         Add(backups.Removals());
@@ -92,7 +83,7 @@ internal sealed class StackRequests
         return Steps.Services.Any(step => step.IsChange) ? _all : _all.Where(request => request != bind);
     }
 
-    /// <summary>The paths are then bound with a request of their own.</summary>
+    /// <summary>After this, the paths are bound with a request of their own.</summary>
     public void AbandonSubmission() => _arePathsPrepared = false;
 
     private void Add(IEnumerable<StackRequest> requests)
@@ -103,6 +94,20 @@ internal sealed class StackRequests
                 request.After = [Namespace, .. request.After];
             _all.Add(request);
             _byActionAndName[$"{request.Action} {request.Name}"] = request;
+        }
+    }
+
+    /// <summary>Two services cannot swap domains directly, so one first moves ("parks") its routes aside.</summary>
+    private void AddServices()
+    {
+        var parked = DomainSwaps.Park([.. Steps.Services.Select(
+            step => new DomainSwaps.Update(step.Name, step.Before?.Spec.Labels, step.Wanted.Labels))]);
+        foreach (var (index, planned) in _ns.Plan.Services.Index())
+        {
+            if (parked.TryGetValue(Steps.Services[index].Name, out var domains))
+                Add([ParkDomains(Steps.Services[index].Before!, domains)]);
+            _services.Add(WriteService(planned, index));
+            Add([_services[index]]);
         }
     }
 
@@ -166,6 +171,7 @@ internal sealed class StackRequests
             : Run.Api.UpdateServiceNameAsync(before, wanted, ct);
     }
 
+    /// <summary>Pins the tasks that use a bind mount's source to the node that has its data.</summary>
     private IEnumerable<StackRequest> BindPaths()
     {
         if (StackPaths.BindRequest(Run, Steps) is { } body)
@@ -237,7 +243,7 @@ internal sealed class StackRequests
     [
         .. Earlier("create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
         .. Earlier("create secret", step.Wanted.SecretNames()), .. Earlier("create config", step.Wanted.ConfigNames()),
-        // Sent before its job, a service would take the job's previous run for the new one.
+        // A service is sent after the jobs that it waits for, or their previous runs would count as the new ones.
         .. Earlier("create service", step.AwaitedJobs), .. Earlier("update service", step.AwaitedJobs),
     ];
 

@@ -20,9 +20,7 @@ internal static class ContainerProbes
             startPeriod = Math.Min(delay + (Math.Min(period, ushort.MaxValue) * failures), int.MaxValue);
         }
         else
-        {
             Add("startup", startup, container, options, 0);
-        }
         Add("ready", container["readinessProbe"], container, options, 0);
         Add("live", container["livenessProbe"], container, options, startPeriod);
     }

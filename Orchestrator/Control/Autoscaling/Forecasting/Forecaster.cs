@@ -3,8 +3,8 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
 /// <summary>
-/// Tests each model on the last week, giving it only the values that were known at each step, and forecasts with the
-/// best one. Medians keep one-off spikes out of the models.
+/// Backtests a linear trend and daily and weekly seasonal patterns on the last week, and forecasts with the best one.
+/// An origin is the last time step that a prediction may read. Medians keep one-off spikes out of the models.
 /// </summary>
 public static class Forecaster
 {
@@ -23,7 +23,7 @@ public static class Forecaster
     /// <summary>A forecast outlasts one late refresh, and then expires.</summary>
     private const int SpareSteps = 3;
 
-    /// <summary>The fractions of the latest deviation from a pattern that a model may expect to persist.</summary>
+    /// <summary>Candidate fractions of the latest residual (value minus pattern) that carry over.</summary>
     private static readonly float[] Persistences = [0, 0.5f, 1];
 
     /// <summary>Predicts the value at <paramref name="target"/> from those up to <paramref name="origin"/>.</summary>
@@ -46,7 +46,7 @@ public static class Forecaster
 
         var ahead = horizon + SpareSteps;
         var mean = values.Where(float.IsFinite).Average();
-        // On noise, any model beats the last value merely by returning to the mean.
+        // The baseline includes mean reversion: on noise, that alone beats repeating the last value.
         var naiveError = Persistences.Min(persistence =>
             test.ErrorOf((origin, _) => float.Lerp(mean, values[origin], persistence)));
         var best = Candidates(values, mean, test.FirstOrigin, ahead)

@@ -62,7 +62,6 @@ public sealed record FileReference
 
     [Key(4)] public string Group { get; init; } = "";
 
-    /// <summary>File mode bits.</summary>
     [Key(5)] public uint Mode { get; init; }
 
     /// <summary>Keeps this version. Otherwise a rotation updates the service to the new one.</summary>

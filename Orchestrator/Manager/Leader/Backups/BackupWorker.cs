@@ -7,16 +7,16 @@ namespace Orchestrator.Manager.Leader.Backups;
 internal sealed record BackupContext(
     StateStore Store, IProposer Proposer, INodeStreams Streams, TimeProvider Time, IdSource Ids, NodeId Self);
 
-/// <summary>Executes one phase (a step) of a backup or restore (a run), and stores its progress and result.</summary>
+/// <summary>Executes one phase of a <see cref="BackupRun"/> with restic, and stores its progress and result.</summary>
 internal sealed class BackupWorker(BackupContext context, string id, BackupPhase phase)
 {
-    /// <summary>The attempts together outlast <see cref="ResticStreamRequest.Lease"/>.</summary>
+    /// <summary>All attempts together take longer than <see cref="ResticStreamRequest.Lease"/>.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxLockDelay = TimeSpan.FromMinutes(2);
 
-    /// <summary>The lock of a process on another host becomes stale after 30 minutes.</summary>
+    /// <summary>restic treats a repository lock from another host as stale after 30 minutes.</summary>
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 
     /// <summary>The lock timeout while tasks are stopped, and for pruning, which the next backup repeats.</summary>

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>An event as it is sent: a CloudEvent 1.0 in JSON.</summary>
+/// <summary>The body of an event webhook request: a CloudEvent 1.0 in JSON.</summary>
 /// <param name="Id">the same for every attempt, so that receivers can deduplicate</param>
 internal sealed record HookMessage(string Id, byte[] Body)
 {
@@ -13,7 +13,7 @@ internal sealed record HookMessage(string Id, byte[] Body)
     /// <param name="id">by default the event's cursor</param>
     public static HookMessage Of(ClusterEvent evt, ClusterId cluster, string? id = null)
     {
-        var isGap = evt.Type == EventMapper.Daemon;
+        var isGap = evt.Type == EventMapper.Daemon; // a notice that earlier events are no longer retained
         var data = isGap ? EventMapper.Gap(evt.At) : EventMapper.Write(evt);
         id ??= isGap ? $"until-{evt.Cursor}" : $"{evt.Cursor}";
         return new HookMessage(id, JsonSerializer.SerializeToUtf8Bytes(new CloudEventDto

@@ -7,9 +7,9 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// Bridges the move of a domain between two services of a stack. Docker's client, and clients before version 0.5, move
-/// it with several requests: one service releases it or is removed, and another takes it. A deployment may also have to
-/// remove the old owner first. Nodes keep the old domains in between, then queue requests while the new owner starts.
+/// Avoids downtime while a gateway domain moves between two services of a stack. Docker's client, and clients before
+/// version 0.5, need several requests for that, and a deployment may have to remove the old owner first. Until a new
+/// owner takes the domain, nodes keep the old routes. After that, they queue requests while the new owner starts.
 /// </summary>
 /// <param name="IsTaken">the service has taken a domain, but does not serve it yet</param>
 internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
@@ -20,7 +20,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(1);
 
     /// <param name="changed">ids of services, including those of the earlier handovers</param>
-    /// <returns>by service id</returns>
+    /// <returns>the handovers of the next route table, by service id</returns>
     public static SortedMap<DomainHandover> After(
         RouteTable before, IReadOnlyCollection<string> changed, StateSnapshot state, DateTimeOffset now)
     {
@@ -28,30 +28,32 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
         foreach (var (id, handover) in before.Handovers)
             if (handover.IsTaken && handover.IsActive(now) && IsStarting(state, new(id)))
                 next[id] = handover;
-        // A new port may be one that the gateway has to release.
+        // A newly published port may be one that the gateway has to release, so old routes are not kept then.
         var hasNewPorts = new Lazy<bool>(() => changed.Any(id => (state.Service(new(id))?.IngressPorts ?? [])
             .Except(before.State.Service(new(id))?.IngressPorts ?? []).Any()));
         foreach (var moves in MovesOf(before, changed, state).GroupBy(move => (move.From.Namespace, move.From.Stack)))
-        {
-            var (ns, stack) = moves.Key;
-            var newOwners = moves.Select(move => move.To).OfType<Service>().DistinctBy(owner => owner.Id)
-                .ToLookup(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
-            var (ownersInStack, leavesStack) = (newOwners[true], newOwners[false].Any());
-            var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
-            var current = ids.Select(id => before.Handovers.GetValueOrDefault(id))
-                .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
-            var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
-            // While a client is deploying, any domain without an owner may still get one.
-            var awaitsOwner = isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
-            var keepsOldDomains = awaitsOwner && current.IsActive(now) && !leavesStack && !hasNewPorts.Value;
-            if (keepsOldDomains)
-                foreach (var id in ids)
-                    next[id] = current;
-            else
-                foreach (var owner in ownersInStack.Where(owner => IsStarting(state, owner.Id)))
-                    next[owner.Key] = new(now, IsTaken: true);
-        }
+            foreach (var (id, handover) in OfStack([.. moves], before, state, now, hasNewPorts))
+                next[id] = handover;
         return next.ToImmutable();
+    }
+
+    private static IEnumerable<(string Id, DomainHandover Handover)> OfStack(
+        List<Move> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
+    {
+        var (ns, stack) = (moves[0].From.Namespace, moves[0].From.Stack);
+        var newOwners = moves.Select(move => move.To).OfType<Service>().DistinctBy(owner => owner.Id)
+            .ToLookup(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
+        var (ownersInStack, leavesStack) = (newOwners[true], newOwners[false].Any());
+        var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
+        var current = ids.Select(id => before.Handovers.GetValueOrDefault(id))
+            .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
+        var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
+        // While a client is deploying, any domain without an owner may still get one.
+        var awaitsOwner = isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
+        if (awaitsOwner && current.IsActive(now) && !leavesStack && !hasNewPorts.Value)
+            return ids.Select(id => (id, current));
+        return ownersInStack.Where(owner => IsStarting(state, owner.Id))
+            .Select(owner => (owner.Key, new DomainHandover(now, IsTaken: true)));
     }
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>

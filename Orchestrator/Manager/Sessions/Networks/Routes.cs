@@ -3,8 +3,8 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// The network data for the nodes, in rows that all sessions share. An unchanged row keeps its object in the next
-/// version, so a comparison visits only the changed rows.
+/// An immutable snapshot of the cluster's network configuration, shared by the sessions of all nodes. An unchanged
+/// entry is the same object in the next snapshot, so a comparison visits only the changed entries.
 /// </summary>
 internal sealed record Routes
 {

@@ -2,8 +2,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Disables, on a task's route, the published ports that belong to other slots: their target becomes 0, which
-/// nodes of every version understand. Pure.</summary>
+/// <summary>A published port may target a single slot (replica). For the tasks of other slots, this disables the port
+/// with the target port 0, which nodes of every version understand. Pure.</summary>
 internal static class SlotPorts
 {
     public static RoutedTask Restrict(RoutedTask task, Service? service)

@@ -46,7 +46,6 @@ internal sealed record DnsQuery
             return null;
         if (NameEnd(bytes, HeaderBytes) is not { } end || bytes.Length < end + 4)
             return null;
-
         var size = EdnsSize(bytes, end + 4);
         return new DnsQuery
         {
@@ -62,7 +61,6 @@ internal sealed record DnsQuery
 
     internal static bool IsReply(ReadOnlySpan<byte> header) => (header[2] & 0x80) != 0;
 
-    /// <summary>Whether the opcode is a standard query, as opposed to an update or a notify.</summary>
     internal static bool IsStandardQuery(ReadOnlySpan<byte> header) => (header[2] & 0x78) == 0;
 
     /// <returns>the client's EDNS UDP payload size; null if it sends none</returns>

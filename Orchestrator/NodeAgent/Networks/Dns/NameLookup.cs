@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// Resolves cluster names and addresses as one client sees them. A "service name" is an object like a Kubernetes
-/// Service, with its own DNS name, hosts and ports; other names belong to services and tasks, as in Docker. Pure.
+/// Resolves cluster names and addresses for one client (the origin). Services and tasks have DNS names as in Docker.
+/// A <see cref="DnsServiceName"/> is like a Kubernetes Service; its hosts are the tasks behind it. Pure.
 /// </summary>
 internal static class NameLookup
 {
@@ -38,7 +38,7 @@ internal static class NameLookup
         return ServiceNameOf(origin, text) ?? TaskNameOf(origin, text);
     }
 
-    /// <summary>A virtual IP or a host with a subdomain takes precedence over a host of a headless name.</summary>
+    /// <summary>A virtual IP, or a host whose subdomain this is, wins over any other host of a headless name.</summary>
     private static string? ServiceNameOf(DnsOrigin origin, string address)
     {
         string? headless = null;
@@ -76,8 +76,8 @@ internal static class NameLookup
             : null;
 
     /// <summary>
-    /// <c>NAME.NAMESPACE</c> is tried late, so that older meanings of these labels stay. It is limited to the client's
-    /// own namespace, or a namespace named like a top-level domain could capture others' external names.
+    /// <c>NAME.NAMESPACE</c> is tried after Docker's forms, such as <c>NAME.NETWORK</c>, so those keep their meaning.
+    /// Only the client's own namespace counts, or a namespace named <c>com</c> could capture others' external names.
     /// </summary>
     private static FoundName? WithOwnNamespace(DnsOrigin origin, string name)
     {
@@ -90,7 +90,10 @@ internal static class NameLookup
             ? new FoundName(new NamedAddresses([$"{ResolverRedirect.Address}"], []))
             : null;
 
-    /// <summary>A service name hides a service, but its hosts do not hide names such as <c>tasks.web</c>.</summary>
+    /// <summary>
+    /// In order: a Docker name with a dot (<c>tasks.web</c>), the client's own host name, a Kubernetes-style name, any
+    /// other Docker name. The client's own service may have special addresses: see <see cref="DnsOwnService"/>.
+    /// </summary>
     private static FoundName? Unqualified(DnsOrigin origin, NamedNetwork network, string name)
     {
         var named = network.Names.GetValueOrDefault(name);

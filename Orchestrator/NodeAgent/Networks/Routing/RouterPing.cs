@@ -43,7 +43,6 @@ internal static class RouterPing
         return replied;
     }
 
-    /// <summary>Receives until no request is pending, or the timeout expires.</summary>
     private static async Task ReceiveRepliesAsync(
         Socket socket, HashSet<Echo> pending, HashSet<Echo> replied, TimeProvider time, CancellationToken ct)
     {

@@ -9,24 +9,25 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// other nodes, and <c>t*</c> to tasks.
 /// </summary>
 /// <remarks>
-/// <para>Connection marks: 1 to 0xffff is the node through which a client entered, 0x10000 a client that entered here,
+/// <para><c>guard</c> sets marks, so that replies retrace the request's path; <c>answer</c> does so for local sockets.
+/// Connection marks: 1 to 0xffff is the node through which a client entered, 0x10000 a client that entered here,
 /// 0x40000 a task's outbound connection, 0 all others. Packet marks: 0x10000 from a client that entered here, 0x20000
-/// to the host, 1 to 0xffff back to that node. A reply thus takes the right path for any client address.</para>
-/// <para>A task may call a published port at a node's cluster address, although the called task's node has no route to
-/// it. The packet mark 0x80000 gives such a call the source <see cref="OverlayAddresses.CallerMac"/>. The receiving
-/// router marks the connection with 0x80000 plus the node's number, and sends replies to that node.</para>
-/// <para>A packet to the host without the mark 0x20000 is for an unused address: a former task's, or a virtual IP
-/// without tasks. It is rejected at once, which also ends established connections. The chain <c>stray</c>
-/// does the same for the proxy's connections. The proxy's listeners accept only what a rule has translated.</para>
-/// <para>A node whose daemon has been down for long sends external clients to tasks that no longer exist. The node that
-/// ran those tasks redirects such a client to another local task.</para>
-/// <para>A client may use the same source port for connections to several nodes. Its address is preserved, so a task
-/// would see them as one connection. Each entry node therefore has its own conntrack zone, and a connection that would
-/// collide in the task's direction gets another source port.</para>
-/// <para>Conntrack marks a late or out-of-window packet as <c>invalid</c> and does not translate it. Its receiver would
-/// respond with a reset, which would end the real connection. Such a packet is dropped, and retransmitted.</para>
-/// <para>The router forwards a packet from the host on its last hop, so a task gets what a plain container would get.
-/// A cloud's metadata service sends its tokens with a hop limit of 2.</para>
+/// to the host, 1 to 0xffff back to that node. <c>guard</c> also drops late or out-of-window (<c>invalid</c>) packets:
+/// conntrack does not translate them, so their receiver would reset the real connection.</para>
+/// <para><c>task</c> prevents spoofing and isolates networks. <c>local</c> filters input: the proxy's listeners accept
+/// only translated packets. <c>leave</c> masquerades. <c>balance</c> is the DNAT for DNS, virtual IPs and published
+/// ports (<c>pub</c>). It also redirects to another local task the external clients that a node with outdated routes
+/// sends to a task that no longer exists (<c>former</c>).</para>
+/// <para><c>home</c>: a task may call a published port at a node's cluster address, although the called task's node has
+/// no route to it. The packet mark 0x80000 gives such a call the source <see cref="OverlayAddresses.CallerMac"/>. The
+/// receiving router marks the connection with 0x80000 plus the node's number, and sends replies to that node.</para>
+/// <para><c>gone</c>: a packet to the host without the mark 0x20000 is for an unused address: a former task's, or a
+/// virtual IP without tasks. It is rejected at once, which also ends established connections. <c>stray</c> does the
+/// same for the proxy's connections.</para>
+/// <para><c>apart</c>: a client's address is preserved, and it may use one source port for several nodes. Each entry
+/// node therefore has its own conntrack zone, and a connection that would collide at the task gets another source port.
+/// This chain also raises a hop limit of 1 from the host, so that a task gets what a plain container would get: a
+/// cloud's metadata service sends its tokens with a hop limit of 2.</para>
 /// </remarks>
 internal static class RouterRules
 {

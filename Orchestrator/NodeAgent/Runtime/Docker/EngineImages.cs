@@ -5,7 +5,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>The engine's calls for stored images.</summary>
 internal sealed class EngineImages(EngineClient client, TimeProvider time)
 {
     private const int SaveBufferBytes = 80 * 1024;
@@ -24,7 +23,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
     public Task<IList<ImagesListResponse>> ListAsync(CancellationToken ct) =>
         client.RequestAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), DiskTimeout, ct);
 
-    /// <summary>The IDs of the images of all containers, including stopped ones and the host's own.</summary>
+    /// <summary>The image IDs of all containers, even stopped ones, except swarmnet's never-started helpers.</summary>
     public async Task<HashSet<string>> ListUsedAsync(CancellationToken ct)
     {
         var containers = await client.RequestAsync(

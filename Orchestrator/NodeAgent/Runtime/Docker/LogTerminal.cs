@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// The log of a container with a terminal: messages follow each other without frames. Each begins with a timestamp, and
-/// ends with a line, or, in a long line, after 16 KiB.
+/// Parses the Docker log of a container with a TTY, which lacks the usual stream headers. Each message begins with a
+/// timestamp, and ends at a newline or after 16 KiB.
 /// </summary>
 internal static class LogTerminal
 {

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Process-level system calls of the shim.</summary>
+/// <summary>System calls of the shim, the parent process that supervises one task, like containerd's shim.</summary>
 internal static class ShimProcess
 {
     /// <summary>022 in octal: what programs expect; the daemon's own mask is stricter.</summary>

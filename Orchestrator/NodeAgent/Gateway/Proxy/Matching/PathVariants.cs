@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 /// backslashes, drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.
 /// </summary>
 /// <param name="segments">the normalized segments, none of them empty</param>
-/// <param name="certain">the number of leading segments whose position is the same in every interpretation</param>
+/// <param name="certain">the number of leading segments that every interpretation has at the same position</param>
 internal sealed class PathVariants(List<string> segments, int certain)
 {
     private const int MaxDecodings = 4;
@@ -40,7 +40,7 @@ internal sealed class PathVariants(List<string> segments, int certain)
     public static string[] SegmentsOf(string prefix) =>
         [.. prefix.Split('/').Select(part => Fold(part).TrimEnd('.')).Where(name => name.Length > 0)];
 
-    /// <summary>Whether some interpretation has the prefix. It may skip any segment after the certain ones.</summary>
+    /// <summary>Whether some interpretation has the prefix. It may skip any segment after the fixed ones.</summary>
     /// <param name="prefix">see <see cref="SegmentsOf"/></param>
     public bool MayStartWith(string[] prefix)
     {

@@ -7,15 +7,16 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>
-/// Forwards a request of the gateway or the service mesh. Each round chooses a task and sends the request; a failure is
-/// retried on another task if that is safe. With a hold policy, a request without a reachable task waits for one.
+/// Forwards a request of the gateway or the service mesh. The upstream is its service, and a backend is one task. A
+/// failure is retried on another task if that is safe. With a hold policy, the request is queued ("held") while no task
+/// is reachable, as after scaling to zero. A <see cref="LocalReply"/> is a response that the proxy creates itself.
 /// </summary>
 internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
 {
     /// <summary>The HTTP/2 error code REFUSED_STREAM.</summary>
     private const int RefusedStream = 7;
 
-    /// <summary>A client that gives up after this time counts against a canary, which may hang.</summary>
+    /// <summary>A client that disconnects after this time counts as a failure of a canary, which may hang.</summary>
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(1);
 
     private static readonly ForwarderRequestConfig Http1 = ConfigFor(HttpVersion.Version11);
@@ -30,7 +31,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
         var hold = upstream.Service.Http.Hold;
         if (hold is not null && upstream.EndsIdlePeriod(exchange.BeganAt))
-            held.Announce(upstream.Service.Id);
+                held.Announce(upstream.Service.Id); // reports that the service needs a task
         if (!upstream.TryEnter())
             return LocalReply.Overloaded;
         try
@@ -38,7 +39,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             upstream.Budget.CountRequest();
             var backend = attempt.Begin();
 
-            // In the mesh, a caller that speaks HTTP/2 knows that the tasks do.
+            // In the mesh (no route), a caller that speaks HTTP/2 knows that the tasks do.
             var isHttp2 = attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(http.Request.Protocol));
             var reply = LocalReply.NoTask;
             hold ??= upstream.Service.Http.Hold; // the configuration that removed the last task may have added it
@@ -73,6 +74,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 mayHold = hold is not null && MayWaitAfter(attempt, reply);
                 if (!mayHold || attempt.HasAlternative()) // a task that is being waited for must not be ejected
                     Record(exchange, backend, reply);
+                // Next is set if the task's failed response was withheld in favor of a retry.
                 if (http.Response.HasStarted || (reply is null && attempt.Next is null))
                     return EndResponse(exchange, reply);
                 backend = attempt.Next ?? RetryTaskFor(attempt, reply!);
