@@ -100,14 +100,12 @@ public sealed record JobStatusDto
 
     public DateTimeOffset LastExecution { get; set; }
 
-    /// <summary>The next scheduled run.</summary>
     public DateTimeOffset? NextExecution { get; set; }
 
     /// <summary>Active and recently finished runs, oldest first.</summary>
     public IReadOnlyList<JobRunDto>? Runs { get; set; }
 }
 
-/// <summary>One run of a job.</summary>
 public sealed record JobRunDto
 {
     /// <summary>The <see cref="JobStatusDto.JobIteration"/> of its tasks.</summary>

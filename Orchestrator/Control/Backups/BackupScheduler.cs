@@ -31,8 +31,8 @@ public static class BackupScheduler
     }
 
     /// <summary>
-    /// Adjusts a cluster state that was restored. Repeating one of its volume restores would discard newer data, and an
-    /// immediate backup would hide the newest snapshot behind an outdated one.
+    /// Runs after the cluster state is restored. Drops unfinished runs, because repeating a volume restore would
+    /// discard newer data. Restarts the schedules, because an immediate backup of outdated data would be the newest.
     /// </summary>
     /// <param name="identity">random, for the restored cluster's snapshots</param>
     public static IEnumerable<Change> AfterRestore(StateSnapshot state, DateTimeOffset now, string identity) =>

@@ -6,10 +6,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The changes that take a run (a backup or restore) and its group, the runs for the volumes of the same tasks, to the
-/// next phase. A copy is a volume's data on one node. A hold reserves a copy for the run, and changes in the same
-/// transaction as the phase. A lineage identifies the data, and changes when the volume starts over. One database
-/// replica may run a dump or restore command for all replicas. Pure; one instance for each decision.
+/// The state machine of a run: one volume's backup or restore. Runs for volumes of the same tasks form a group, and
+/// advance together. A copy is a volume's data on one node; tasks use the active one. A hold locks a copy for the run,
+/// and changes in the same transaction as the phase. A lineage is the data's ID, and changes when the volume starts
+/// over. A dump is a database export, which one replica may save or load for all. Pure; one instance per decision.
 /// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
 /// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
 /// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the switch to that copy.</para>
@@ -28,7 +28,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         && Runs.Any(entry => entry.Snapshot.Length == 0)
         && Runs.SelectMany(ActiveOf).Any(copy => copy.Hold is { IsBroken: true });
 
-    private Volume? LoadingCopy => Array.Find(ActiveOf(run), copy => DumpLoads.IsLoading(copy) && IsHeldBy(copy, run));
+    private Volume? LoadingCopy => Array.Find(ActiveOf(run), c => DumpLoads.IsLoading(c) && IsHeldBy(c, run));
 
     public static bool IsHeldBy(Volume copy, BackupRun run) =>
         copy.Hold is { Table: Table.BackupRuns } hold && hold.Operation == HoldOf(run).Operation;
@@ -50,6 +50,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     public ImmutableArray<Change> Wait(string reason) =>
         [.. Runs.Where(m => m.Waiting != reason).Select(m => Change.Update(m with { Waiting = reason }))];
 
+    /// <summary>Leaves the phase Queued by locking the copies of all runs.</summary>
     /// <param name="runs">from <see cref="RunGroups.Create"/></param>
     public ImmutableArray<Change> Admit(BackupRun[] runs)
     {
@@ -63,7 +64,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail(MultipleCopiesError(several.Volume));
         // A volume's backup and a dump for the running task use the active copy's node. Other restores have their own.
         var node = run.NodeId;
-        if (!run.IsCluster && !run.LoadsNewCopy && (!run.IsRestore || !run.Settings.Command.IsEmpty))
+        var restoresFiles = run.IsRestore && run.Settings.Command.IsEmpty;
+        if (!run.IsCluster && !run.LoadsNewCopy && !restoresFiles)
         {
             if (ActiveOf(run) is not [{ IsCreated: true } copy])
                 return Fail($"volume {run.Volume} does not exist");
@@ -89,12 +91,17 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         Volume[] active = [.. Runs.SelectMany(ActiveOf)];
         if (active.Any(copy => copy.Hold is not { StopsTasks: true }))
             return BeginStop(active);
-        if (!run.IsRestore)
-            return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
-                ? Regroup() ?? Enter(BackupPhase.Saving, Runs)
-                : [];
-        // A restore also evicts the suspended tasks, which must start again on the new copy.
-        // A task on a lost node can only write to the copy that becomes stale.
+        if (run.IsRestore)
+            return SwitchWhenStopped(active);
+        return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
+            ? Regroup() ?? Enter(BackupPhase.Saving, Runs)
+            : [];
+    }
+
+    /// <summary>A restore also evicts the suspended tasks, which must start again on the new copy.</summary>
+    private ImmutableArray<Change> SwitchWhenStopped(Volume[] active)
+    {
+        // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
         var reachable = Array.FindAll(active, IsReachable);
         if (reachable.Any(copy => !copy.Hold!.IsBroken && !VolumeHolds.AreUsersStopped(state, copy)))
             return [];
@@ -108,7 +115,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return EndRestore(Runs);
     }
 
-    /// <summary>In the phase <see cref="BackupPhase.Starting"/>.</summary>
+    /// <summary>In the phase Starting: waits until the task on the new copy can load the dump.</summary>
     public ImmutableArray<Change> AwaitTask()
     {
         if (LoadingCopy is not { } copy)
@@ -123,8 +130,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     public ImmutableArray<Change> EndSaving() =>
         Runs.All(entry => entry.Snapshot.Length > 0) ? Release(BackupPhase.Pruning, Runs) : [];
 
-    /// <summary>Advances the run after the restic step of its current phase has ended.</summary>
-    /// <param name="listings">from <see cref="StepPlan"/></param>
+    /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
+    /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
     public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
         // Two failures restart the backup instead of ending it: a replica's failed dump, and data that was emptied.
@@ -180,7 +187,6 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         Reason = entry.IsRestore ? "being restored" : "being backed up",
     };
 
-    /// <summary>The data was emptied, so the backup starts again with a new lineage.</summary>
     private ImmutableArray<Change> RestartAsReplaced(Volume emptied, string error)
     {
         _draft.Put(emptied with { Origin = run.Id });
@@ -207,7 +213,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (run.Phase is BackupPhase.Preparing or BackupPhase.Pruning)
             return Fail(error);
         next = next with { Error = RunGroups.ErrorOf(run, error) };
-        // The planner ends a group after the steps of its other runs.
+        // The other runs' restic commands may still be running, so the planner ends the group later.
         return Runs.Length > 1 ? [Change.Update(next)] : Release(BackupPhase.Failed, [next]);
     }
 
@@ -258,7 +264,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     }
 
     /// <summary>Sets the parent snapshot and the lineage of one volume's backup, and adds its warnings.</summary>
-    private BackupRun Prepare(BackupRun entry, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
+    private BackupRun Prepare(
+        BackupRun entry, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
         var kind = SnapshotNames.KindOf(run);
         var (repository, listed) = (entry.Settings.Repository, history.ListingOf(entry.Volume)!.Result);
@@ -306,7 +313,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         }
         if (runs[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
             return Enter(BackupPhase.Importing, runs);
-        // A group takes all its holds at once, so that two operations cannot wait for each other.
+        // A group is queued again to take all its holds at once, so that two operations cannot deadlock.
         return runs.Length > 1 ? Release(BackupPhase.Queued, runs) : BeginDownload(runs);
     }
 

@@ -6,8 +6,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The temporary service that loads a dump into a spare volume. It is a copy of the source volume's service without a
-/// network, and writes to none of that service's data. Its id is the run's. Pure.
+/// The temporary service that loads a database dump into a volume that no service mounts. It clones the service of the
+/// volume that was backed up, but has no network and writes to none of its data. Its ID is the restore run's. Pure.
 /// </summary>
 internal static class ScratchServices
 {
@@ -51,7 +51,7 @@ internal static class ScratchServices
     public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
         run.UsesScratchService && state.Service(new ServiceId(run.Id)) is { } service ? [Change.Delete(service)] : [];
 
-    /// <summary>Compose files often omit <c>:ro</c>. A wrong guess can only keep the service from starting.</summary>
+    /// <summary>Compose files often omit <c>:ro</c> on these. A wrong guess only fails the service's start.</summary>
     private static bool LooksLikeConfiguration(Mount mount) => mount.Type == MountType.Bind
         && (Path.HasExtension(mount.Target)
             || mount.Target.Split('/') is ["", "etc" or "docker-entrypoint-initdb.d", ..]);

@@ -3,10 +3,10 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Distinguishes the snapshots of a volume's accepted data from those taken after the volume was replaced, possibly by
-/// an empty one. A user accepts a replacement with <c>--accept</c>, or by restoring it. A lineage is an ID of the data
-/// that changes on replacement. Snapshot tags record it. Backup runs and the volume's record (its copy) are evidence
-/// only without tags, as before version 0.4. Related snapshots are of this cluster or one it was restored from. Pure.
+/// Keeps a volume that was replaced by accident, as by an empty one, from superseding its good backups. A lineage is
+/// the ID of a volume's data: it changes on replacement, and is a tag on each snapshot. Snapshots of a new lineage
+/// count as "replaced" until a user accepts it, with <c>--accept</c> or by restoring one. Snapshots before version 0.4
+/// lack the tag, so theirs is inferred from past backup runs and from the volume's record (its copy). Pure.
 /// </summary>
 public sealed class VolumeLineage
 {
@@ -54,6 +54,7 @@ public sealed class VolumeLineage
         }
     }
 
+    /// <summary>The newest, preferring this cluster's snapshots to those of the clusters before a restore.</summary>
     private ResticSnapshot? LastAccepted =>
         _snapshots.Where(s => !IsReplaced(s)).OrderBy(_owners.RankOf).LastOrDefault();
 
@@ -62,7 +63,7 @@ public sealed class VolumeLineage
     /// <summary>The volume kept its lineage but lost all its files, and no backup has accepted that.</summary>
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
-    /// <summary>The lineage that a volume has once the snapshot is restored into it.</summary>
+    /// <summary>A restore adopts a replaced snapshot's lineage, unless it was saved only to undo a restore.</summary>
     public string AfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageOf(
         IsReplaced(snapshot) && !SnapshotNames.IsUndo(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
@@ -74,15 +75,15 @@ public sealed class VolumeLineage
             return SnapshotNames.LineageOf(last);
         if (last is not null)
             return Continues(copy, last) ? copy.Lineage : SnapshotNames.LineageOf(last);
-        // After a failover, a folder repository is the new node's own, and lacks the earlier snapshots.
+        // No snapshot is accepted. After a failover, a repository in a local folder lacks the earlier snapshots.
         return _snapshots.Select(SnapshotNames.ReplacedLineageOf).LastOrDefault(lineage => lineage is not null)
             ?? _succeeded.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.Lineage
             ?? copy.Lineage;
     }
 
+    /// <summary>Taken by this cluster, or by one that it was restored from.</summary>
     private bool IsRelated(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
-    /// <summary>Whether the copy still has the data of a snapshot without a lineage tag.</summary>
     private bool Continues(Volume copy, ResticSnapshot untagged)
     {
         if (!IsRelated(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
@@ -93,13 +94,14 @@ public sealed class VolumeLineage
     private IEnumerable<ResticSnapshot> ReplacedWithoutTags()
     {
         var untagged = _snapshots.Where(s => !SnapshotNames.HasLineage(s)).ToList();
+        // 1. The backup that took the snapshot warned that the volume was replaced.
         var warned = untagged.FindAll(s => _succeeded.Any(run => !run.IsRestore && SnapshotNames.BelongsTo(s, run)
             && ReleasedTexts.FoundReplacedVolume(run)));
         List<ResticSnapshot> found = [.. warned];
-        // The runs cover only the newest snapshots of the replacement.
+        // 2. Old runs are pruned, so if the copy is still that replacement, all snapshots since its creation count.
         if (warned.Count > 0 && _copy is { Origin: "" } && _succeeded[^1].Lineage != _copy.Lineage)
             found.AddRange(untagged.Where(s => IsRelated(s) && s.Time > _copy.Meta.CreatedAt));
-        // A later backup or restore has named the last accepted snapshot, which outlasts the runs.
+        // 3. A later backup's tag, or a restored copy, names the last accepted snapshot. Those in between count.
         foreach (var later in _snapshots.DistinctBy(SnapshotNames.ReplacedLineageOf))
             found.AddRange(Between(SnapshotNames.ReplacedLineageOf(later), later.Time));
         return _copy is null ? found : found.Concat(Between(_copy.Lineage, _copy.Meta.CreatedAt));

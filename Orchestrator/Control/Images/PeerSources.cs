@@ -5,7 +5,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Control.Images;
 
-/// <summary>The nodes that may supply a <see cref="PeerImage"/>: an image that a node cannot pull. Pure.</summary>
+/// <summary>The nodes that may send an image to a node whose pull failed (a <see cref="PeerImage"/>). Pure.</summary>
 /// <param name="Reason">the message to report if there are none</param>
 public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 {
@@ -43,6 +43,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             .SelectMany(move => new MoveGroup(state, MoveRecords.CopiesOn(state, move, move.Source), now).Services)
             .Any(moved => moved.Id == service.Id);
 
+    /// <summary>The service, or one whose network or volumes it shares, has privileges on the host.</summary>
     private static bool HasHostAccess(StateSnapshot state, Service service) =>
         ServiceReach.Closure(service, item => ServiceReach.Sources(state, item))
             .SelectMany(item => ServiceReach.SpecsInUse(state, item))

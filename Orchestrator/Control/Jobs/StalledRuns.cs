@@ -8,9 +8,7 @@ namespace Orchestrator.Control.Jobs;
 /// </summary>
 internal static class StalledRuns
 {
-    /// <summary>
-    /// A task waits, and the others wait too or are retries. Tasks that fail alternately may never all wait at once.
-    /// </summary>
+    /// <summary>One task waits, and each other waits or is a retry: failing tasks may never all wait at once.</summary>
     public static bool IsStalled(TaskPlan plan, JobRun run)
     {
         var tasks = Unfinished(plan, run);
@@ -28,9 +26,9 @@ internal static class StalledRuns
     /// <summary>The task waits for a retry, a dependency or a node.</summary>
     private static bool IsWaiting(TaskPlan plan, ServiceTask task) => task switch
     {
-        { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true,
+        { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true, // ended without success
         { Desired: TaskState.Ready } when task.Restart is { Failed: > 0 } || plan.WaitsFor is not null => true,
-        // A batch that is partly done may only wait for the resources that the newer run holds.
+        // Unschedulable. That is no stall if the run has completed slots: the newer run may hold the resources.
         { NodeId: null, Status.Error.Length: > 0 } =>
             task.PinnedNode is not null || !plan.CompletedSlots.Any(slot => slot.Run == task.Run),
         _ => false,

@@ -36,7 +36,7 @@ public static class ServiceClaims
     }
 
     /// <summary>Like <see cref="TryAllocate"/>, but grows networks that are full.</summary>
-    /// <param name="growth">goes last in the transaction, whose other changes require the networks' versions</param>
+    /// <param name="growth">the new subnets; commit them last, as other changes require the networks' versions</param>
     public static bool TryAllocateGrowing(
         StateSnapshot state, Service desired, [NotNullWhen(true)] out Service? service,
         out ImmutableArray<Change> growth, [NotNullWhen(false)] out string? problem)
@@ -50,8 +50,8 @@ public static class ServiceClaims
     }
 
     /// <summary>
-    /// A Kubernetes Service that switches to another workload moves its ports before the specs follow, and names them
-    /// after itself. An update that changes no port must neither undo that nor fail because of it.
+    /// When a Kubernetes Service selects another workload, its published ports move there, named after the Service,
+    /// before either spec changes. An update that changes no port must neither undo that move nor fail because of it.
     /// </summary>
     private static bool KeepsMovedPorts(StateSnapshot state, Service desired)
     {
@@ -104,7 +104,7 @@ public static class ServiceClaims
             ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
     }
 
-    /// <summary>The primary's VIPs, also with dnsrr: a client that resolves once must follow a failover.</summary>
+    /// <summary>The VIPs of <c>primary.NAME</c>. Also with dnsrr: cached DNS answers must follow a failover.</summary>
     /// <param name="taken">the service's other virtual addresses</param>
     private static bool TryFindPrimaryAddresses(
         StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> taken,

@@ -5,8 +5,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// A hold reserves a node for a large pending task, so that small tasks cannot take the capacity that finishing jobs
-/// free there. Each queue has at most one. A claimant is a group of equal tasks that fit on no node.
+/// A hold reserves a node for a large pending task (like <c>nominatedNodeName</c>, but evicting nothing), so that small
+/// tasks cannot starve it by taking the capacity that finishing jobs free there. Each queue, which is a namespace, has
+/// at most one hold. A <see cref="Claimant"/> is a group of identical pending tasks that fit on no node.
 /// </summary>
 internal sealed class NodeHolds
 {
@@ -14,9 +15,9 @@ internal sealed class NodeHolds
 
     private static readonly TimeSpan Limit = TimeSpan.FromHours(1);
 
-    /// <summary>After a hold has expired, its queue gets no other for this long.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
 
+    /// <summary>The cluster allows one hold for each such number of nodes, and at least one.</summary>
     private const int NodesPerHold = 10;
 
     private readonly SchedulingRun _run;
@@ -45,7 +46,7 @@ internal sealed class NodeHolds
     public bool IsHolding(ServiceTask task) => task.Nomination is { IsHold: true }
         && _holders.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
 
-    /// <summary>An expired hold stays on its task during the pause, so that the next leader knows of it.</summary>
+    /// <summary>An expired hold stays on its task during the cooldown, so that the next leader knows of it.</summary>
     private Nomination? ExpiredHoldOf(ServiceTask task)
     {
         if (task.Nomination is not { IsHold: true } hold)
@@ -94,12 +95,10 @@ internal sealed class NodeHolds
         return _holders.Count < Math.Max(1, _run.Table.Count / NodesPerHold) && _run.IsDue(claimant.Since + Delay);
     }
 
-    private Candidate? StillUsable(Claimant claimant, Nomination hold) =>
-        _run.Table.Find(hold.Node.Value) is { } node && claimant.IsFull(node) && WithoutJobs(claimant, node) is not null
-            ? node
-            : null;
+    private Candidate? StillUsable(Claimant claimant, Nomination hold) => _run.Table.Find(hold.Node.Value) is { } node
+        && claimant.IsFull(node) && WithoutJobs(claimant, node) is not null ? node : null;
 
-    /// <summary>The node that lacks the least. A task needs no hold where the end of any one job is enough.</summary>
+    /// <summary>The node with the least shortage. One where any single job's end is enough needs no hold.</summary>
     private Candidate? Choose(Claimant claimant)
     {
         var best = claimant.NodesToSearch(_run.Table, _run.Now, Delay, out var isPartial)
@@ -122,7 +121,7 @@ internal sealed class NodeHolds
     private IEnumerable<Occupant> JobsOn(Candidate node) =>
         _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);
 
-    /// <summary>The largest missing part of a resource that the task reserves.</summary>
+    /// <summary>The missing fraction of the scarcest resource that the task requests.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)
     {
         var (usage, capacity) = (node.Usage, node.Capacity);

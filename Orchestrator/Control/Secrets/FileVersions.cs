@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Secrets;
 
-/// <summary>Rotates secrets and configs, and prunes their old versions. Pure.</summary>
+/// <summary>Rotates secrets and configs (both are called files), and prunes their old versions. Pure.</summary>
 public static class FileVersions
 {
     /// <summary>The number of newest versions kept for rollback even if no revision references them.</summary>
@@ -20,9 +20,7 @@ public static class FileVersions
             && other.Name.Equals(file.Name, StringComparison.OrdinalIgnoreCase))
             .OrderByDescending(other => other.Number);
 
-    /// <summary>
-    /// Creates a new version under the same name, and starts an update of each service that has not pinned its version.
-    /// </summary>
+    /// <summary>Creates a version under the same name, and updates each service that has not pinned one.</summary>
     /// <param name="current">the current version</param>
     /// <param name="next">a copy with a new ID and the changes applied</param>
     public static ImmutableArray<Change> RotationChanges(

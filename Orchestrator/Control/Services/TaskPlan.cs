@@ -9,11 +9,12 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier ones. A
-/// prepared task has the desired state Ready: its node gets it ready to run, but does not start it.
+/// prepared task has the desired state Ready: its node gets it ready to run, but does not start it. Desired states
+/// above Complete mean "stop". An <see cref="AvailabilityGate"/> checks stops, like a PodDisruptionBudget.
 /// </summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
-    /// <summary>Blocked stops are polled: no event signals a change in a shared budget, or a restore's end.</summary>
+    /// <summary>Blocked stops are polled: no event signals a change in a disruption budget or a restore.</summary>
     private static readonly TimeSpan BudgetPoll = TimeSpan.FromSeconds(1);
 
     private readonly SortedMapBuilder<ServiceTask> _tasks = context.State.TasksOf(service).ToBuilder();
@@ -33,7 +34,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     public StateSnapshot State => context.State;
 
-    /// <summary>Why the service's prepared tasks may not start; null if they may.</summary>
+    /// <summary>Why prepared tasks may not start yet, as with Compose's depends_on; null if they may.</summary>
     public string? WaitsFor
     {
         get
@@ -47,7 +48,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         }
     }
 
-    /// <summary>See <see cref="OrderedStart"/>.</summary>
+    /// <summary>Slots first start in ascending order, as in a StatefulSet; see <see cref="OrderedStart"/>.</summary>
     public bool IsOrdered { get; } =
         context.State.Service(service) is { } stored && IdentityOptions.Ordered.Of(stored.Spec);
 
@@ -56,7 +57,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>A copy: a step may change the plan while it reads.</summary>
     public ImmutableArray<ServiceTask> Tasks => _copy ??= [.. _tasks.Values];
 
-    /// <summary>The tasks that are desired to run, except those that <see cref="Failover"/> has set aside.</summary>
+    /// <summary>Tasks desired to run, except those on a down node that <see cref="Failover"/> is replacing.</summary>
     public ImmutableArray<ServiceTask> Active =>
         _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsSetAside(task))];
 
@@ -93,7 +94,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     }
 
     /// <summary>Whether the task could be stopped now. If so, it counts as stopped.</summary>
-    /// <param name="gate">by default the plan's own, whose conditions are part of the decision</param>
+    /// <param name="gate">by default the plan's own, whose preconditions join the transaction</param>
     public bool Admits(ServiceTask task, StopCause cause, AvailabilityGate? gate = null) =>
         PermitFor([task], cause, gate) is not null;
 
@@ -128,7 +129,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <inheritdoc cref="StopPermit.Retire"/>
     public void Retire(ServiceTask task) => Replace(StopPermit.Retire(_tasks[task.Key]));
 
-    /// <summary>Allows a task with the desired state Ready to start.</summary>
+    /// <summary>Allows a prepared task to start.</summary>
     /// <param name="after">the task whose end the node must wait for; null for none</param>
     public void AllowStart(ServiceTask task, ServiceTask? after)
     {
@@ -138,7 +139,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Put(_tasks[task.Key] with { StartsAfter = after.Id });
     }
 
-    /// <summary>Cancels the task's move and starts its cooldown.</summary>
+    /// <summary>Cancels the task's move to another node, and allows no other before the given time.</summary>
     public void CancelMove(ServiceTask task, DateTimeOffset until) =>
         Put(StopPermit.CancelMove(_tasks[task.Key]) with { StaysUntil = until });
 
@@ -173,7 +174,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Status = new TaskStatus { State = TaskState.Pending, Timestamp = Now, Message = "pending task scheduling" },
             Restart = restart,
         };
-        // Other tasks are only prepared. RollingUpdate.StartPrepared starts them.
+        // Other tasks are only prepared, and RollingUpdate.StartPrepared starts them later.
         var startsAtOnce = restart is null && WaitsFor is null && !IsOrdered && !MustRunAlone(revision);
         Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Prepared(task));
     }
@@ -220,7 +221,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             {
                 IsFirstStart = OrderedStart.AwaitsTurn(replaced) || replaced.Desired == TaskState.Remove,
             };
-        // A task that was never placed passes on the resources that were retained for it.
+        // A replaced task that never got a node passes on its predecessor, whose resources are still reserved.
         return RetainedResources.PredecessorOf(State, replaced) is { } stopped
             ? restart with { Replaces = stopped.Id }
             : restart;
@@ -241,7 +242,6 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return permit;
     }
 
-    /// <summary>An unchanged task is not written.</summary>
     private void Replace(ServiceTask task)
     {
         if (!ReferenceEquals(task, _tasks[task.Key]))

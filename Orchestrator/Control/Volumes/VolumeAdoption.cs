@@ -2,7 +2,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Records the volumes that were used before the cluster tracked them, as one copy per node. Pure.</summary>
+/// <summary>
+/// Creates the records of volumes that were in use before the cluster tracked volumes. A copy is a named volume on one
+/// node. If it is bound, all tasks use it, as with a local PersistentVolume; a stale one is kept but unused. Pure.
+/// </summary>
 public static class VolumeAdoption
 {
     /// <summary>Each slot keeps the volume on the node where it ran last. Those on earlier nodes are stale.</summary>

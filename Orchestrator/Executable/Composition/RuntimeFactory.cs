@@ -9,7 +9,6 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Selects and creates the runtime for this host's tasks.</summary>
 internal static partial class RuntimeFactory
 {
     public const string Docker = "docker";

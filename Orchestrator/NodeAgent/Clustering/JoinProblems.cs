@@ -27,7 +27,6 @@ internal static class JoinProblems
         _ => null,
     };
 
-    /// <summary>Classifies an error response, and includes the manager's message.</summary>
     public static JoinException Refusal(string manager, HttpResponseMessage response, string text)
     {
         var reason = text.Trim().Length > 0 ? text.Trim() : $"status {(int)response.StatusCode}";

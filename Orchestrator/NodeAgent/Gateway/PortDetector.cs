@@ -21,7 +21,7 @@ public sealed record PortScan
     [Key(2)] public DateTimeOffset? WatchUntil { get; init; }
 }
 
-/// <summary>Finds the ports on which the task of a service with a domain listens. Pure.</summary>
+/// <summary>Infers a domain's target port from the container's exposed ports, or its listening sockets. Pure.</summary>
 internal static class PortDetector
 {
     /// <summary>Programs open their ports one by one, so a set of ports must be stable for this long.</summary>
@@ -36,6 +36,7 @@ internal static class PortDetector
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
+    /// <summary>Whether scans continue: no port was found yet, or the watch time has not ended.</summary>
     public static bool IsActive(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
         && (task.Scan is null
             ? task.Status.Detected is not { Listening.IsEmpty: false }
@@ -49,7 +50,7 @@ internal static class PortDetector
                 : 0)
             .Where(port => port > 0).Select(port => (uint)port);
 
-    /// <summary>Adds the detected ports to the status of a running container, and delays its running state.</summary>
+    /// <summary>Adds the detected ports to the status, and keeps the task Starting while its port is unclear.</summary>
     public static TaskStatus Apply(TaskRecord task, ContainerObservation running, TaskStatus status, DateTimeOffset now)
     {
         var (previous, mode) = (task.Status, task.Assignment.PortDetection);
@@ -62,7 +63,8 @@ internal static class PortDetector
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
         };
         var isAwaited = exposed == 0 && AwaitsPort(mode, listening, AgeOf(task, running, now));
-        return !isAwaited || status.State != TaskState.Running || previous.State >= TaskState.Running
+        var becomesRunning = status.State == TaskState.Running && previous.State < TaskState.Running;
+        return !isAwaited || !becomesRunning
             ? status
             : status with
             {
@@ -81,7 +83,7 @@ internal static class PortDetector
             return null;
         var pause = task.Scan switch
         {
-            null => TimeSpan.FromTicks(
+            null => TimeSpan.FromTicks( // no port yet: backs off to a tenth of the container's age
                 Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinPause.Ticks, MaxPause.Ticks)),
             { ChangedAt: null } => MaxPause,
             _ => StableTime,

@@ -24,11 +24,12 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private bool _listed;
     private volatile bool _anyTaskShares;
 
-    /// <summary>Completes unless another host is connected as this node. Container restarts wait for it.</summary>
+    /// <summary>Completes unless another host (a cloned VM) has this node's ID. Restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
 
     public TaskScratch Scratch => calls.Scratch;
 
+    /// <summary>The backups that are reading the volumes of stopped tasks.</summary>
     public BackupReads StoppedReads => LazyInitializer.EnsureInitialized(ref _backupReads, () => new(Records));
 
     public TaskRunner? Find(TaskId task) => _runners.GetValueOrDefault(task);
@@ -114,7 +115,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             listed = ImmutableArray<ContainerObservation>.Empty;
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot };
-        // A listing does not show why a container has ended or vanished.
+        // A listing does not show whether a host or engine shutdown ended a container, so it is inspected again.
         if (listed?.Any(task.IsMain) == false && Interruptions.NeedsCheck(task, null))
             listed = null;
         isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
@@ -194,7 +195,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private async Task BeforeRestartAsync(TaskRecord task, CancellationToken ct)
     {
         await CloneCheck.WaitAsync(ct);
-        // Without a pause container, the task gets a new network namespace.
+        // Without a pause container, the task gets a new network namespace, so tasks that joined the old one must stop.
         foreach (var runner in _anyTaskShares && !task.IsPod ? All() : [])
             if (LosesNetwork(runner.View, task.TaskId))
                 runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");

@@ -3,7 +3,6 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The location and settings of a member's Raft storage.</summary>
 internal sealed record RaftStorageOptions
 {
     /// <summary>Dedicated to the log; created if missing.</summary>

@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands.Contexts;
 
-/// <summary>The commands for access to remote clusters.</summary>
 internal static class ContextCommands
 {
     public static CommandEntry[] Entries =>

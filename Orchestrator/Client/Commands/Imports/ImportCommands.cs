@@ -4,7 +4,10 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary><c>swarmnet import</c>. Each argument names a unit: a stack, or a service outside a stack.</summary>
+/// <summary>
+/// <c>swarmnet import</c>, from Docker Swarm (<c>Old</c>) to this cluster (<c>New</c>). Each argument names a unit: a
+/// stack, or a service outside a stack. A finding is a note, a warning that the user must accept, or a blocker.
+/// </summary>
 internal static class ImportCommands
 {
     private const string All = "--all";

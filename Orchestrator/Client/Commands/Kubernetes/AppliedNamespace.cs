@@ -7,8 +7,8 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// The part of an <c>apply</c> or <c>delete</c> in one namespace, checked but not yet sent. Applied objects are stored
-/// as configs. An origin is an object's <c>Kind/name</c>, and a claim is a PersistentVolumeClaim.
+/// One namespace's share of an <c>apply</c> or <c>delete</c>, validated but not yet sent. Kubernetes objects are
+/// translated into services, and also stored as configs. An origin is an object's <c>Kind/name</c>; a claim is a PVC.
 /// </summary>
 internal sealed class AppliedNamespace
 {
@@ -24,7 +24,7 @@ internal sealed class AppliedNamespace
 
     public required NamespaceStep Step { get; init; }
 
-    /// <summary>By origin, the configs that store the given objects.</summary>
+    /// <summary>The configs that store the applied objects, by origin.</summary>
     public required IReadOnlyDictionary<string, TaskFileSpecDto> Configs { get; init; }
 
     /// <summary>The origins of the stored objects that are deleted, or whose services are gone.</summary>
@@ -66,7 +66,7 @@ internal sealed class AppliedNamespace
         && !events.Contains("install", StringComparison.Ordinal)
         && !events.Contains("upgrade", StringComparison.Ordinal);
 
-    /// <summary>The origins of stored objects, and of those that an interrupted command has only created.</summary>
+    /// <summary>Includes objects that an interrupted command has created but not yet stored.</summary>
     public static IReadOnlySet<string> OriginsIn(StackState state) => LiveOrigins(state)
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
@@ -132,10 +132,7 @@ internal sealed class AppliedNamespace
         };
     }
 
-    /// <summary>
-    /// Stores the objects last. If the requests are sent one by one, the same command therefore computes the same
-    /// differences after an interruption, and completes it.
-    /// </summary>
+    /// <summary>Stores the objects last, so that a rerun of an interrupted command finds the same changes.</summary>
     public static async Task DeployAsync(IReadOnlyList<AppliedNamespace> parts, bool isDryRun, CancellationToken ct)
     {
         var deployment = new StackDeployment(
@@ -150,7 +147,7 @@ internal sealed class AppliedNamespace
             await deployment.SendAsync(submissions: null, waits: false, ct);
     }
 
-    /// <summary>Adds the removal of services and service names that were not applied.</summary>
+    /// <summary>Also removes services and service names (Kubernetes Services) that no apply created.</summary>
     public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> names) =>
         Step.Steps = Step.Steps with
         {
@@ -204,8 +201,7 @@ internal sealed class AppliedNamespace
 
     private IEnumerable<StackRequest> Writes()
     {
-        var api = Step.Run.Api;
-        var kind = TaskFileClient.Config;
+        var (api, kind) = (Step.Run.Api, TaskFileClient.Config);
         foreach (var (origin, config) in Configs)
             if (_stored.GetValueOrDefault(origin) is not { } stored)
                 yield return Write("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
@@ -214,10 +210,12 @@ internal sealed class AppliedNamespace
                     "rotate", origin, config, ct => api.CreateFileVersionAsync(kind, stored.Config.Id, config, ct));
         foreach (var (origin, stored) in _stored)
             if (Removed.Contains(origin) && !Configs.ContainsKey(origin))
-                yield return Write("remove", origin, null, ct => api.RemoveFileAsync(kind, stored.Config.Id, ct));
+                yield return Write(
+                    "remove", origin, null, ct => api.RemoveFileAsync(kind, stored.Config.Id, ct));
     }
 
-    private StackRequest Write(string verb, string origin, TaskFileSpecDto? config, Func<CancellationToken, Task> send)
+    private StackRequest Write(
+        string verb, string origin, TaskFileSpecDto? config, Func<CancellationToken, Task> send)
     {
         var name = (_stored.GetValueOrDefault(origin)?.Config.Spec ?? config)!.Name!;
         return new(Step.Run, $"{verb} config", name, send)

@@ -7,7 +7,6 @@ internal static class TaskFileUpdate
 {
     private const string Refresh = "--refresh";
 
-    /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
         var (noun, isSecret) = (kind.Name, kind == TaskFileClient.Secret);
@@ -36,7 +35,6 @@ internal static class TaskFileUpdate
         };
     }
 
-    /// <inheritdoc cref="Build"/>
     public static CliCommand BuildRollback(ArgumentKind kind)
     {
         var noun = kind.Name;

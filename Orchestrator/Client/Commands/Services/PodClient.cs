@@ -19,7 +19,7 @@ internal static class PodClient
     public static Task RequirePodsAsync(this ApiClient api, string feature, CancellationToken ct) =>
         api.RequireFormatAsync(Formats.Pods, feature, ct);
 
-    /// <param name="format">the Raft log format version that introduced the feature; at least 14</param>
+    /// <param name="format">the cluster's format version that introduced the feature; at least Formats.Pods</param>
     public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
         var features = await api.GetFeaturesAsync(ct);

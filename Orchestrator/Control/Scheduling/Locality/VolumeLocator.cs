@@ -6,9 +6,9 @@ namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>Finds the nodes that have a task's data, and binds its volumes, within one scheduling run.</summary>
 /// <remarks>
-/// A copy is a named volume on one node, stored as a row. Binding assigns a task a copy, like a local PersistentVolume.
-/// A pin names the node that has a service's host paths. A hold reserves a copy for a backup, restore or move. A
-/// sharer is a task that uses another task's network or volumes.
+/// A copy (a <see cref="Volume"/> row) is a named volume on one node, like a local PersistentVolume. All tasks use a
+/// bound copy; per-node copies are independent. A pin is a node affinity for a service's bind mounts. A hold locks a
+/// copy for a backup, restore or move. A sharer uses another task's network or volumes, so both run on one node.
 /// </remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
@@ -66,9 +66,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         if (task.PinnedNode is not null || !AppliesTo(task.ServiceId, spec))
             return DataLocation.Anywhere;
         var policy = VolumeFailover.Of(state, task.ServiceId);
-        var last = LastRunOf(task);
-        var isRebalanced = (last?.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
-            .Any(moved => moved?.Eviction is { IsRebalancing: true });
+        var isRebalanced = IsRebalanced(task);
         var required = ImmutableArray.CreateBuilder<VolumeLocation>();
         var (own, others) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
@@ -98,6 +96,11 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, spec)
             : !isRebalanced && !IsLostFor(pin.NodeId, task, spec);
     }
+
+    /// <summary>Rebalancing evicted the slot's last task, or a task whose network or volumes it shared.</summary>
+    private bool IsRebalanced(ServiceTask task) => LastRunOf(task) is { } last
+        && (last.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
+            .Any(moved => moved?.Eviction is { IsRebalancing: true });
 
     /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
     private void AddFallbackNodes(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
@@ -186,6 +189,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         volume ??= NewCopy(task, mount.Name, node);
         if (_draft.OfSlot(mount.Name, slot) is not null)
             return _draft.Put(volume);
+        // The first slot to get a copy binds it, unless the replicas need one copy per node.
         var binds = !IsPerNode(task, mount, policy)
             && !_draft.CopiesOf(mount.Name).Any(copy => copy.IsBound || copy is { IsActive: true, Slots: [_, ..] });
         return _draft.Put(volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !binds });
@@ -200,7 +204,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
     }
 
-    /// <summary>After a cluster restore, a task may be placed again although it already got a copy.</summary>
+    /// <summary>Skips IDs in use: they derive from the task, which a cluster restore may place again.</summary>
     private Volume NewRow(ServiceTask task, string name, Node node)
     {
         var row = _draft.New(name, node, task.Key);
@@ -217,15 +221,16 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             ? stale with
             {
                 IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
-                // Its data is outdated, so it gets a new lineage, which identifies one history of a volume's data.
+                // Its data is outdated, so it gets a new data ID (lineage), and backups treat it as replaced.
                 Origin = state.Format < Formats.Pods ? "" : NewRow(task, name, node).Id,
             }
             : NewCopy(task, name, node);
 
+    /// <summary>In order: the slot's own copy, the bound copy, other slots' copies, volumes in the engines.</summary>
     /// <returns>no nodes if the task may create a new copy</returns>
     private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
-        // While an older manager prevents storing volumes, the task history is all there is.
+        // A cluster with an older manager stores no volumes, so only the task history shows where the data is.
         if (state.Format < Formats.Volumes)
             return On(VolumeMounts.IsLocal(mount.Mount) && LastRunOf(task) is { } last
                 && state.Node(last.NodeId!.Value) is { } node ? [node] : []);
@@ -237,7 +242,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             return Of([bound]);
         if (IsPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
             return Of([]);
-        if (copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty))
+        var isTracked = copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty);
+        if (isTracked)
             return Of(copies.Where(copy => copy is { IsActive: true, Slots.IsEmpty: false }
                 && !IsSharedByReplicas(task, mount)));
         // Adopts a volume that was created by hand, by Swarm mode or by an earlier version.

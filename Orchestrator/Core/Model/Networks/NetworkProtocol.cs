@@ -17,7 +17,7 @@ public sealed record NetworkSet : ManagerMessage
 
     [Key(2)] public ulong ResultsIn { get; init; }
 
-    /// <summary>The number of the receiving node.</summary>
+    /// <summary>The receiving node's <see cref="RoutedNode.Number"/>.</summary>
     [Key(3)] public int Self { get; init; }
 
     /// <summary>UDP port of the traffic between nodes.</summary>
@@ -50,10 +50,9 @@ public sealed record NetworkSet : ManagerMessage
     /// <summary>The hosts of removed certificates.</summary>
     [Key(15)] public ImmutableArray<string> RemovedCertificates { get; init; } = [];
 
-    /// <summary>Service names on these networks. Agents before version 0.3 skip them.</summary>
+    /// <summary>Service names (Kubernetes Services) on these networks. Agents before version 0.3 skip them.</summary>
     [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
 
-    /// <summary>The IDs of removed service names.</summary>
     [Key(17)] public ImmutableArray<string> RemovedNames { get; init; } = [];
 
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
@@ -76,7 +75,6 @@ public sealed record RoutedNode
     [Key(2)] public string PublicKey { get; init; } = "";
 }
 
-/// <summary>A network's configuration for a node.</summary>
 [MessagePackObject]
 public sealed record RoutedNetwork
 {
@@ -110,9 +108,7 @@ public sealed record RoutedNetwork
 
     [Key(13)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
 
-    /// <summary>
-    /// DNS returns only IPv4 addresses. IPv6 was not requested, and exists only for clients of published ports.
-    /// </summary>
+    /// <summary>DNS returns only IPv4: IPv6 was not requested, and serves only clients of published ports.</summary>
     [Key(14)] public bool HidesIpv6 { get; init; }
 
     /// <summary>The stack that created it; empty when none did.</summary>
@@ -129,8 +125,8 @@ public sealed record RoutedNetwork
 }
 
 /// <summary>
-/// A service's load balancing and DNS data. All nodes get the same rows. For networks that a node is not on, it uses
-/// them only for published ports.
+/// A service's load balancing and DNS data, the same for all nodes. A node uses the endpoints on networks that it has
+/// not joined only for published ports.
 /// </summary>
 [MessagePackObject]
 public sealed record RoutedService
@@ -162,20 +158,20 @@ public sealed record RoutedService
 
     [Key(9)] public NetworkPolicy? Policy { get; init; }
 
-    /// <summary>No task serves, but a planned replacement is starting: new TCP connections wait for it.</summary>
+    /// <summary>No task is ready, but a planned replacement is starting: new TCP connections wait for it.</summary>
     [Key(10)] public bool HoldsConnections { get; init; }
 
     /// <summary>The task that <see cref="RoutedEndpoint.PrimaryAddress"/> leads to; null if there is none.</summary>
     [Key(11)] public TaskId? Primary { get; init; }
 
-    /// <summary>The service has one replica, for which the service's names resolve to itself.</summary>
+    /// <summary>The service has one replica. Inside that task, the service's names resolve to the task.</summary>
     [Key(12)] public bool IsSingle { get; init; }
 
-    /// <summary>No task serves, and peers reach this one, which is starting; null if they reach none.</summary>
+    /// <summary>The starting task that peers may reach while no task is ready; null if there is none.</summary>
     [Key(13)] public TaskId? Starting { get; init; }
 }
 
-/// <summary>A <see cref="ServiceNameRecord"/> as nodes resolve and balance it.</summary>
+/// <summary>A DNS name for the tasks of some services, like a Kubernetes Service.</summary>
 [MessagePackObject]
 public sealed record RoutedName
 {
@@ -209,11 +205,10 @@ public sealed record RoutedEndpoint
 
     [Key(3)] public ImmutableArray<string> Aliases { get; init; } = [];
 
-    /// <summary>The virtual address of <c>primary.NAME</c>; null without a role probe.</summary>
+    /// <summary>The VIP of <c>primary.NAME</c>, the database primary; null without a probe that finds it.</summary>
     [Key(4)] public NetworkAddress? PrimaryAddress { get; init; }
 }
 
-/// <summary>The routing data of a task or an attached container.</summary>
 [MessagePackObject]
 public sealed record RoutedTask
 {
@@ -233,9 +228,7 @@ public sealed record RoutedTask
     /// <summary>May get new connections: it is running, healthy, not stopping, and its node is not lost.</summary>
     [Key(5)] public bool Serves { get; init; }
 
-    /// <summary>
-    /// Overrides the target of the service's published ports for this task. A target of 0 means none.
-    /// </summary>
+    /// <summary>Overrides the target of the service's published ports for this task; 0 means none.</summary>
     [Key(6)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
     /// <summary>More DNS names: short container id, host name, and an attached container's aliases.</summary>
@@ -262,7 +255,7 @@ public sealed record RoutedTask
     /// <summary>See <see cref="IdentityOptions.Subdomain"/>.</summary>
     [Key(14)] public string Subdomain { get; init; } = "";
 
-    /// <summary>It <see cref="Serves"/> only because its node may resume it while no manager is reachable.</summary>
+    /// <summary>Temporarily stopped. It <see cref="Serves"/> because its node may resume it without managers.</summary>
     [Key(15)] public bool IsSuspended { get; init; }
 
     /// <summary>A replacement that may start, and so may become ready while no manager can report that.</summary>
@@ -271,13 +264,12 @@ public sealed record RoutedTask
     /// <summary>Nodes before version 0.5 use the route's own port and protocol.</summary>
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
-    /// <summary>An old task with an unproven successor. Proxies use it only if no other task is reachable.</summary>
+    /// <summary>An old task whose replacement has not been ready long enough. Proxies use it last.</summary>
     [Key(18)] public bool IsFallback { get; init; }
 
-    /// <summary>A new task within its <c>minReadySeconds</c>. Proxies from 0.5 on use it, though not serving.</summary>
+    /// <summary>Ready, but for less than <c>minReadySeconds</c>. Proxies from 0.5 on already use it.</summary>
     [Key(19)] public bool AwaitsMinReady { get; init; }
 
-    /// <summary>True for a standalone container that is attached to the network.</summary>
     public bool IsStandalone => string.IsNullOrEmpty(Service.Value);
 }
 
@@ -326,7 +318,6 @@ public sealed record DetachRequest
     [Key(0)] public string Endpoint { get; init; } = "";
 }
 
-/// <summary>The networking status that a node reports.</summary>
 [MessagePackObject]
 public sealed record NodeNetworking
 {

@@ -17,15 +17,13 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>Empty in a cluster without users.</summary>
     [Key(4)] public string Author { get; init; } = "";
 
-    /// <summary>
-    /// A client is sending its changes one by one, so it has no objects yet. Only the newest revision can be open.
-    /// </summary>
+    /// <summary>A client is still sending its changes, so it has no objects yet. Only the newest can be open.</summary>
     [Key(5)] public bool IsOpen { get; init; }
 
     /// <summary>It was interrupted, or has failed without ever being ready.</summary>
     [Key(6)] public bool HasFailed { get; init; }
 
-    /// <summary>Other commands, or version 0.3 or earlier, left the stack in this state.</summary>
+    /// <summary>No deployment recorded this state: other commands, or version 0.3 or earlier, produced it.</summary>
     [Key(7)] public bool IsExternal { get; init; }
 
     /// <summary>Null unless a rollback created it.</summary>
@@ -76,7 +74,7 @@ public sealed record RecordedService
     /// <inheritdoc cref="Service.RegistryAuth"/>
     [Key(2)] public string RegistryAuth { get; init; } = "";
 
-    /// <summary>A rollback has skipped this one-shot service. Its next deployment gets this earlier image.</summary>
+    /// <summary>Set if a rollback skipped this run-once service: the earlier image, for its next deployment.</summary>
     [Key(3)] public string? RolledBackImage { get; init; }
 }
 

@@ -9,7 +9,6 @@ public sealed record TaskResourceUsage(TaskId TaskId, string ServiceName, string
     public string Namespace { get; init; } = "";
 }
 
-/// <summary>One usage sample.</summary>
 /// <param name="CpuNanoseconds">CPU time since the start</param>
 /// <param name="MemoryBytes">in use now, without file cache</param>
 /// <param name="MemoryLimitBytes">0 = no limit</param>

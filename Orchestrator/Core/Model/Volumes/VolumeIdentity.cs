@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// The part of a <see cref="Volume"/> that its node stores beside the data, so that it outlives the managers' state.
-/// It describes a copy: a named volume on one node, which is current until another replaces it, and then stale.
+/// Signed metadata that a node stores beside a volume's data, so that it survives a loss of the managers' state. A copy
+/// is a named volume on one node. Tasks use the current copy; a stale one was replaced, as by a failover.
 /// </summary>
 [MessagePackObject]
 public sealed record VolumeIdentity
@@ -38,7 +38,7 @@ public sealed record VolumeIdentity
     /// <summary>For a stale copy: the copy that replaced it. <see cref="Signature"/> does not cover it.</summary>
     [Key(9)] public VolumeSuccessor? Successor { get; init; }
 
-    /// <summary>The <see cref="ClusterFork"/> (a restore) that issued it; null for the original. Not signed.</summary>
+    /// <summary>The cluster restore (<see cref="ClusterFork"/>) that issued it; null before any. Not signed.</summary>
     [Key(10)] public string? Fork { get; init; }
 
     public static VolumeIdentity Of(Volume copy) => new()

@@ -34,7 +34,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         if (view.Manager is { } cluster)
             await ReadBarrierMiddleware.RunBarrierAsync(cluster, http.RequestAborted);
         IReadOnlyList<string> warnings = [];
-        // Also on a task's socket, which shows only this host.
+        // Admission plugins also review requests on the Docker socket that tasks mount, which shows only this host.
         if (context.ManagerFor(http) is { } manager && PluginReviews.AreEnabled(manager.State))
             (body, warnings) = await ContainerReviews.RunAsync(http, manager, http.Argument("name"), body);
         var created = view.IsCluster
@@ -53,6 +53,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         var surveys = await view.CallAllAsync(
             engine => NodeSurvey.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
         var now = _manager.Time.GetUtcNow();
+        // Syncs the stored container records with the engines' listings before the placement.
         var corrections = surveys.Found.SelectMany(survey => StandaloneRecords.Decide(
             before, survey.Engine.Node!.Id, StandaloneListing.Read(survey.Value.Containers), now));
         await Task.WhenAll(corrections.Select(change => _manager.ProposeAsync([change], ct)));
@@ -110,7 +111,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         }
     }
 
-    /// <summary>Renews the reservation while an image is copied, which can outlast the reservation.</summary>
+    /// <summary>Renews the reservation until the image is copied, which can take longer than its lifetime.</summary>
     private async Task RenewReservationAsync(Task work, CancellationToken ct)
     {
         while (true)

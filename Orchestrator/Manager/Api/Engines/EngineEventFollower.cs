@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Follows the events of engines for one client.</summary>
+/// <summary>Streams <c>/events</c> from the nodes' Docker engines to one client.</summary>
 /// <param name="send">may be called concurrently</param>
 internal sealed class EngineEventFollower(HttpContext http, ApiContext context, Func<JsonNode, Task> send)
 {
@@ -16,8 +16,8 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     private readonly Dictionary<NodeEngine, (Task Reading, Cursor Cursor)> _followed = [];
 
     /// <summary>
-    /// A task's socket gets both cluster and engine events. swarmnet's own socket gets engine events only on request,
-    /// because released clients expect only cluster events.
+    /// The Docker socket that tasks mount gets both cluster and engine events. swarmnet's own socket gets engine events
+    /// only on request, because released clients expect only cluster events.
     /// </summary>
     public static bool IsRequested(HttpContext http, EngineView view, ListFilters filters) =>
         !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
@@ -73,7 +73,8 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     {
         try
         {
-            using var request = await engine.CreateRequestAsync(HttpMethod.Get, TargetOf(cursor), http.Version(), ct);
+            var path = TargetOf(cursor);
+            using var request = await engine.CreateRequestAsync(HttpMethod.Get, path, http.Version(), ct);
             using var response = await engine.SendAsync(request, ct);
             await NodeEngine.RequireSuccessAsync(response, ct);
             cursor.Started.TrySetResult();

@@ -85,7 +85,6 @@ internal static class Respond
         return Task.CompletedTask;
     }
 
-    /// <summary>Sends an empty 200 response after the write completes.</summary>
     public static async Task ThenEmptyAsync(this Task write, HttpContext http)
     {
         await write;

@@ -31,7 +31,6 @@ internal static class ServiceRemoval
         return RemovalOrder.Begin(state, service, now);
     }
 
-    /// <summary>The dependent services that the removal breaks.</summary>
     public static IEnumerable<BrokenReference> CutoffsOf(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);
@@ -39,7 +38,7 @@ internal static class ServiceRemoval
             .Where(one => !IsStackRemoval(service, name, one.Dependent));
     }
 
-    /// <summary>Every client removes a stack's services by their full ids, in alphabetical order.</summary>
+    /// <summary>Detects <c>stack rm</c>: every client removes a stack's services by full ID, in name order.</summary>
     private static bool IsStackRemoval(Service service, string name, Service other) =>
         name == service.Key && StackOf(service) is { } stack
         && other.Namespace == service.Namespace && StackOf(other) == stack;

@@ -17,14 +17,15 @@ internal static class TaskList
         var nodes = filters["node"].Select(text => Lookups.Node(state, text).Id).ToHashSet();
         var states = filters["desired-state"].Select(DesiredState).ToHashSet();
         // A task awaits deletion if it is an old pod that the update strategy OnDelete keeps.
-        var (upToDate, kept) = (Flag(filters, "_up-to-date"), Flag(filters, "_awaits-deletion"));
+        var (upToDate, awaitsDeletion) = (Flag(filters, "_up-to-date"), Flag(filters, "_awaits-deletion"));
         var checks = new Dictionary<ServiceId, UpToDate>();
         return Candidates(state, services, nodes).Where(task =>
             (services.Count == 0 || services.Contains(task.ServiceId))
             && (nodes.Count == 0 || (task.NodeId is { } node && nodes.Contains(node)))
             && (states.Count == 0 || states.Contains(Restarts.DesiredOf(state, task)))
             && (upToDate is null || IsUpToDate(state, task, checks) == upToDate)
-            && (kept is null || (IsUpToDate(state, task, checks) && !checks[task.ServiceId].RunsTemplate(task)) == kept)
+            && (awaitsDeletion is null
+                || (IsUpToDate(state, task, checks) && !checks[task.ServiceId].RunsTemplate(task)) == awaitsDeletion)
             && filters.AnyPrefix("id", task.Id.Value)
             && filters.Any("runtime", runtime => runtime == "container")
             && SpecMatches(state, task, filters));

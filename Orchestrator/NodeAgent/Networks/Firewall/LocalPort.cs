@@ -5,7 +5,6 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>A port of the host.</summary>
 /// <param name="Address">null for all addresses</param>
 internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? Address, uint Number)
 {
@@ -14,8 +13,8 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
         : $"{ProtocolName.Of(Protocol)}/{new IPEndPoint(Address, (int)Number)}";
 }
 
-/// <summary>A host port that is forwarded to a local task.</summary>
-/// <param name="Entry4">the DNAT target in the router (the overlay's network namespace); null without IPv4</param>
+/// <summary>A host port for a local task. DNAT leads to an entry (an address of the router), then the task.</summary>
+/// <param name="Entry4">the IPv4 entry in the router, the overlay's network namespace; null without IPv4</param>
 /// <param name="Entry6">null if IPv6 is not used</param>
 /// <param name="Target">the task's port</param>
 internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress? Entry6, uint Target)
@@ -33,7 +32,7 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress?
 }
 
 /// <summary>All host ports that are forwarded to local tasks.</summary>
-/// <param name="Entries">the router address for each bound host address; NAT loses the original destination</param>
+/// <param name="Entries">one per bound host address, because the router cannot see the address before DNAT</param>
 /// <param name="Unmapped">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,

@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 /// <see cref="ShapingDevices"/>), to which the task's interfaces redirect their packets. <see cref="Connector"/>
 /// redirects new interfaces, and this class the existing ones. Used by one caller at a time.
 /// </summary>
-/// <param name="router">path of the router's network namespace</param>
+/// <param name="router">path of the node's network namespace for overlay traffic</param>
 internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
@@ -29,10 +29,10 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
             """,
     ];
 
-    /// <summary>The bucket of each device, as last applied; null if the router's contents are unknown.</summary>
+    /// <summary>The last <c>tc</c> command for each device's bucket; null if the kernel's state is unknown.</summary>
     private Dictionary<string, string>? _buckets;
 
-    /// <summary>The devices of a former task wait for its last interface to be deleted.</summary>
+    /// <summary>Some devices of an ended task must stay until its last interface is deleted.</summary>
     private bool _hasLeftovers;
     private bool _isSupported;
 
@@ -55,7 +55,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
 
         var owners = DevicesByAddress(tasks, local);
         var links = await ListAsync(ct);
-        // The interface of a former task may still redirect to its devices, so those stay for now.
+        // The interface of an ended task may still redirect to its devices, so those stay for now.
         var inUse = links.Interfaces.Values.Where(address => !owners.ContainsKey(address))
             .Select(address => ShapingDevices.Of([address])).ToHashSet();
         var unwanted = links.Devices.Except(desired.Keys)
@@ -67,7 +67,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         await RunAsync(Ip, desired.Keys.Except(before.Keys).Select(device => $"link set {device} up\n"), ct);
 
         // A redirect to a deleted device drops all packets. So redirects are removed before the device, and again
-        // afterwards, because the helper may have connected another interface in between.
+        // afterwards, because the network helper process may have connected another interface in between.
         var changed = desired.Keys.Except(before.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
         await RedirectAsync();
         if (deleted.Any())
@@ -147,7 +147,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         foreach (var link in links.RootElement.EnumerateArray())
         {
             var name = link.TryGetProperty("ifname", out var text) ? text.GetString()! : "";
-            if (name is ['b', 'i' or 'o', ..])
+            if (name is ['b', 'i' or 'o', ..]) // ShapingDevices.In or Out
                 devices.Add(name);
             else if (link.TryGetProperty("ifalias", out var alias)
                 && Attachment.Parse(alias.GetString()!) is { } joined)

@@ -15,14 +15,14 @@ internal static class OverlayAddresses
     internal const string Host6 = "fd77::1";
     internal const string Router6 = "fd77::2";
 
-    /// <summary>Entries are router addresses that each represent one specific address of the host.</summary>
+    /// <summary>An entry is the DNAT target in the router for the ports published on one host address.</summary>
     internal const int EntryLimit = 64;
     internal const string Entries4 = "169.254.77.64/26";
     internal const string Entries6 = "fd77::1:0/112";
 
     internal const string DnsAddress = "169.254.77.53";
 
-    /// <summary>A placeholder next hop for a client's entry node. The real MAC is set when the frame leaves.</summary>
+    /// <summary>Stands for the node that received a client's request. nftables sets the real MAC on egress.</summary>
     internal const string AnyMac = "02:73:6e:00:ff:ff";
 
     /// <summary>The VNI of the single VXLAN network that connects all routers.</summary>
@@ -41,7 +41,7 @@ internal static class OverlayAddresses
     /// <summary>The source MAC of frames that a node forwards for external clients.</summary>
     internal static string ClientMac(int node) => $"02:73:6e:80:{node >> 8:x2}:{node & 255:x2}";
 
-    /// <summary>The source MAC of its tasks' calls to published ports. Version 0.2 sets no mark for it.</summary>
+    /// <summary>The source MAC when a node's tasks call published ports. Version 0.2 does not recognize it.</summary>
     internal static string CallerMac(int node) => $"02:73:6e:40:{node >> 8:x2}:{node & 255:x2}";
 
     /// <summary>The prefix length of <see cref="Hop4"/>, which is a router's address on the VXLAN network.</summary>

@@ -3,7 +3,10 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Decides when removed tasks' idle clients are challenged: made to send, and so reset. Does no I/O.</summary>
+/// <summary>
+/// Schedules the TCP resets of idle connections to removed tasks. An idle client notices nothing, so it is provoked
+/// into sending a challenge ACK (RFC 5961), which is then answered with a reset. Does no I/O.
+/// </summary>
 /// <param name="delay">a task that returns within this time keeps its idle connections</param>
 internal sealed class ResetSchedule(TimeSpan delay)
 {
@@ -23,7 +26,7 @@ internal sealed class ResetSchedule(TimeSpan delay)
     /// <param name="waiting">open connections to tasks that are or were removed; all others are forgotten</param>
     /// <param name="isRefused">whether the router resets the connection when its client sends</param>
     /// <param name="now">the time of a monotonic clock</param>
-    /// <returns>the connections to challenge now</returns>
+    /// <returns>the connections whose clients to provoke now</returns>
     internal List<Flow> Advance(IEnumerable<Flow> waiting, Func<Flow, bool> isRefused, TimeSpan now)
     {
         var before = _entries;
