@@ -17,7 +17,7 @@ internal sealed record FailureReport(TaskFailureDto Failure, LastOutputDto Outpu
     {
         if (output.Lines.Count > 0)
             writer.WriteLine(output.Container is { } name ? $"  Last output of container {name}:" : "  Last output:");
-        // A command in a task's output is not a suggestion, so it gets no flags.
+        // HintWriter adds global flags to suggested commands. It must not change a task's output.
         var verbatim = (writer as HintWriter)?.Target ?? writer;
         foreach (var line in output.Lines)
             verbatim.WriteLine($"  | {line}");

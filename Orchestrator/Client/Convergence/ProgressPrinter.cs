@@ -50,7 +50,7 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
             Show(Array.Empty<string>());
     }
 
-    /// <summary>Adds CLI flags to hints, then truncates again, because a wrapped line cannot be redrawn.</summary>
+    /// <summary>Adds global flags to suggested commands, and truncates: a wrapped line cannot be redrawn.</summary>
     private string WithHints(string line)
     {
         var complete = (output as HintWriter)?.Hints.Apply(line) ?? line;

@@ -4,12 +4,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A node during scheduling: its reservations, and counters for the task group being placed.</summary>
+/// <summary>A node during scheduling, like kube-scheduler's NodeInfo, with counters for one group of tasks.</summary>
 internal sealed class Candidate
 {
     /// <summary>An engine label of classic Swarm.</summary>
     private const string ClassicSlotsLabel = "containerslots";
 
+    /// <summary>The ID of the task group that the counters describe. For any other group they read as zero.</summary>
     private long _group;
     private int _tasks;
     private int _leaving;
@@ -60,19 +61,18 @@ internal sealed class Candidate
     private static int? LimitIn(ImmutableSortedDictionary<string, string> labels, string name) =>
         int.TryParse(labels.GetValueOrDefault(name), out var slots) && slots >= 0 ? slots : null;
 
-    /// <summary>Whether the node has state specific to this group.</summary>
     public bool HasStateFor(long group) => _group == group;
 
     /// <summary>Tasks of the group's service that hold resources here.</summary>
     public int TasksIn(long group) => _group == group ? _tasks : 0;
 
-    /// <summary>Tasks of the group's service on this node that are not leaving.</summary>
+    /// <summary>Tasks of the group's service on this node that are not about to be stopped.</summary>
     public int StayingIn(long group) => _group == group ? _tasks - _leaving : 0;
 
     /// <summary>Recent failures of the group's service here.</summary>
     public int FailuresIn(long group) => _group == group ? _failures : 0;
 
-    /// <returns>true if the node had no state for this group yet</returns>
+    /// <returns>true if the counters described another group, and were therefore reset</returns>
     public bool MarkKnown(long group)
     {
         if (_group == group)

@@ -6,7 +6,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// Keeps the reservations and host ports of a task stopped by an update, backup, restore or volume move, until its
-/// replacement is placed. They are derived from the state, and added to the table's usage for one decision.
+/// replacement is placed. They are derived from the state, and added to the nodes' usage for one scheduling decision.
+/// A task's "owners" are the tasks whose network or volumes it shares, as with <c>network_mode: service:NAME</c>.
 /// </summary>
 internal sealed class RetainedResources
 {
@@ -47,7 +48,7 @@ internal sealed class RetainedResources
         return null;
     }
 
-    /// <summary>Releases the resources retained for a service until the next call, so it can be placed.</summary>
+    /// <summary>Frees the resources kept for a service, so it can be placed. The next call retakes the rest.</summary>
     /// <param name="isDue">whether the replacement is about to be placed</param>
     public void LendTo(ServiceId service, Func<ServiceTask, bool> isDue)
     {
@@ -98,8 +99,8 @@ internal sealed class RetainedResources
     }
 
     /// <summary>
-    /// False while the move's switch to the target is being simulated: that simulation counts the moving tasks itself.
-    /// In its state the source volume is no longer reserved, although the move's phase is unchanged.
+    /// Whether the move keeps its tasks stopped. False in a dry run of the switch to the target node, which counts the
+    /// tasks itself: there the source volume is no longer locked by the move, although the move's phase is unchanged.
     /// </summary>
     private bool IsInterrupting(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(
@@ -116,7 +117,7 @@ internal sealed class RetainedResources
             return;
         var retained = new Retained(task, stopped, node);
         SetCounted(retained, true);
-        // Resources kept for a task that shares another task's network or volumes must not block that other task.
+        // Listed under its owners' services too, so that resources kept for the task never block an owner's placement.
         foreach (var owner in AvailabilityGate.WithOwners(_state, stopped))
             if (!_byService.TryAdd(owner.ServiceId, [retained]))
                 _byService[owner.ServiceId].Add(retained);

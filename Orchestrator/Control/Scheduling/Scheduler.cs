@@ -7,7 +7,7 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>The assignment of a task to a node.</summary>
-/// <param name="Grant">the node's units, ports and shared tasks granted to it; null if it needs none</param>
+/// <param name="Grant">its generic resources and host ports, and the tasks that it shares with; null if none</param>
 public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null)
 {
     /// <summary>The task's address on each of its networks.</summary>
@@ -17,10 +17,10 @@ public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null
     public ImmutableArray<Volume> Volumes { get; init; } = [];
 }
 
-/// <summary>A task that fits nowhere, and why.</summary>
+/// <summary>An unschedulable task, and why it fits on no node.</summary>
 public sealed record Refused(ServiceTask Task, string Reason)
 {
-    /// <summary>The node whose capacity is set aside for the task. Replaces the task's stored nomination.</summary>
+    /// <summary>Like Kubernetes' nominated node: its capacity is kept for the task. Replaces the stored one.</summary>
     public Nomination? Nomination { get; init; }
 }
 
@@ -40,7 +40,8 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
 /// </summary>
 /// <remarks>
 /// A decision groups the pending tasks by service revision, and places the groups in order of priority. For a group
-/// that does not fit, it records the events that could help, and skips the group until one of them occurs.
+/// that does not fit, it records the <see cref="WakeEvents"/> that could help, like kube-scheduler's queueing hints,
+/// and skips the group until one of them occurs.
 /// </remarks>
 public sealed class Scheduler
 {
@@ -50,8 +51,8 @@ public sealed class Scheduler
     private Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _waiting = [];
 
     /// <summary>
-    /// Clients create the services of a stack one by one. A new volume is bound this long after the last one, so that
-    /// the constraints of all its users are known.
+    /// Clients create a stack's services one by one. A new volume is assigned to a node only this long after the
+    /// stack's last service was created, so that the constraints of all services that mount it are known.
     /// </summary>
     public TimeSpan StackDelay { get; init; }
 
@@ -174,9 +175,7 @@ public sealed class Scheduler
         };
     }
 
-    /// <summary>
-    /// Reorders the binpack groups among themselves: largest first within a priority, so that small ones fill the gaps.
-    /// </summary>
+    /// <summary>Sorts only the binpack groups, largest first per priority, so that small ones fill the gaps.</summary>
     private static void PackLargestFirst(List<TaskGroup> groups, CandidateTable table)
     {
         int[] positions = [.. Enumerable.Range(0, groups.Count)

@@ -45,9 +45,9 @@ internal static class GlobalTasks
         if (excluded.Count == 0)
             return;
         var hasNode = HasNodeFor(state, service.Id, spec);
-        // Checked here too: if the previous revision also matches no node, the update is not on hold.
+        // ReasonToHoldUpdate does not cover the case in which the previous revision matches no node either.
         var mayUpdate = hasNode || progress.Policy.FailureAction == FailureAction.Continue;
-        // The budget counts a new task as unavailable only once it is stored.
+        // The disruption budget counts a new task as unavailable only once it is stored, so evictions wait until then.
         var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldWriter(task));
         var isUpdating = plan.Active.Except(excluded)
             .Any(task => progress.IsUpdating(task) && !WaitsForOldWriter(task));
@@ -63,6 +63,7 @@ internal static class GlobalTasks
             var hasNodeChanged = !PlacementFit.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
             if (hasNodeChanged)
             {
+                // With a disruption budget, the task keeps running until some node is eligible.
                 if (hasNode || !hasBudget)
                     plan.TryEvict(task, StopCause.Constraints, reason);
             }
@@ -70,7 +71,7 @@ internal static class GlobalTasks
                 allowance--;
         }
 
-        // The nodes may share storage, so a writer on a new node starts only after the old one has stopped.
+        // Nodes may share storage, so a task with writable mounts may have to wait until the old task has stopped.
         bool WaitsForOldWriter(ServiceTask task) =>
             task is { MayStart: false, Restart: null } && progress.IsSingleWriter(task);
     }
@@ -108,6 +109,7 @@ internal static class GlobalTasks
             && PlacementFit.RejectionOf(node, spec) is null);
     }
 
+    /// <summary>Stops tasks on removed, drained or unsuitable nodes, except those left to StopExcluded.</summary>
     private static void StopIneligible(TaskPlan plan, ulong run, ServiceSpec spec)
     {
         foreach (var task in plan.Tasks)

@@ -5,7 +5,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Matches the slots to the replica count: fills the lowest free slots, or removes the least useful.</summary>
+/// <summary>Matches the slots (replica numbers) to the replica count. New tasks get the lowest free slots.</summary>
 internal static class Scaling
 {
     /// <summary>Limits the new tasks per decision, and so the transaction size. The next decision continues.</summary>
@@ -54,8 +54,8 @@ internal static class Scaling
         wanted.Length == replicas && wanted.Select(task => task.Slot).ToHashSet().Count == replicas;
 
     /// <summary>
-    /// Keeps at most one leaving task and one other task per slot. Otherwise an update that supersedes another could
-    /// leave three tasks in a slot.
+    /// Keeps at most two tasks per slot: one that is being replaced ("leaving"), and one other. Otherwise an update
+    /// that supersedes another could leave three tasks in a slot.
     /// </summary>
     public static void StopDuplicates(TaskPlan plan, UpdateProgress progress)
     {
@@ -75,7 +75,7 @@ internal static class Scaling
             .OrderByDescending(task => task.Status.State == task.Goal)
             .ThenByDescending(task => task.Status.State == TaskState.Running)
             .ThenByDescending(task => task.Status.IsServing)
-            .ThenByDescending(progress.IsProven)
+            .ThenByDescending(progress.IsProven) // has the spec from before an unfinished update
             .ThenByDescending(task => task.Revision)
             .ThenBy(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal);

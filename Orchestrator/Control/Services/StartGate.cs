@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>
 /// Keeps a service's tasks from starting until its dependencies are ready, like Compose's depends_on. Applies to the
 /// first start and to every task of a job. A service that has run before restarts even if a dependency is unavailable.
-/// A one-shot is a service that runs to completion, such as a migration. A hook is a Helm hook.
+/// A one-shot runs to completion, such as a migration. One that an earlier deployment started is awaited first.
 /// </summary>
 public static class StartGate
 {
@@ -36,6 +36,7 @@ public static class StartGate
     private static string? ReasonToWaitFor(
         StateSnapshot state, Service service, Service other, StartCondition condition)
     {
+        // A Helm post-install or post-upgrade hook waits only for the other service's rollout to begin.
         var isPostHook = condition == StartCondition.Started && service.Spec.Labels.ContainsKey(WorkloadLabels.Hook);
         var isMet = isPostHook ? HasRolloutBegun(state, other) : HasReached(state, other, condition);
         if (condition == StartCondition.Completed)
@@ -44,6 +45,7 @@ public static class StartGate
             return $"waiting for {other.Spec.Name} to be {StartOrder.NameOf(condition)}";
         if (isPostHook || !IsReplacingTasks(other))
             return null;
+        // A task that runs only once must not run against a partly updated dependency.
         var runsOnce = OneShots.Includes(state, service) || ActsAsJob(state, service);
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
@@ -76,13 +78,13 @@ public static class StartGate
         }
     }
 
-    /// <summary>Also checks the state, because version 0.1 did not record when a task started.</summary>
+    /// <summary>False for jobs and migrations. Also checks the state: version 0.1 recorded no start times.</summary>
     private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)
         && !ActsAsJob(state, service) && !OneShots.IsMigration(state, service);
 
-    /// <summary>A canary stage may last for days, and replaces no further task meanwhile.</summary>
+    /// <summary>Excludes a pause after canary tasks, which may last for days and replaces no further task.</summary>
     private static bool IsReplacingTasks(Service service) =>
         service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 
@@ -108,16 +110,17 @@ public static class StartGate
 
     public static bool HasReached(StateSnapshot state, Service service, StartCondition condition)
     {
-        if (condition == StartCondition.Completed && service.Job is { } job)
+        var awaitsCompletion = condition == StartCondition.Completed;
+        if (awaitsCompletion && service.Job is { } job)
             return job.Newest?.Outcome == JobOutcome.Complete;
         // An idle service was ready when it was scaled to zero, and only a request starts it again.
-        if (condition != StartCondition.Completed && state.IsIdle(service))
+        if (!awaitsCompletion && state.IsIdle(service))
             return true;
+        // An unfinished task on a lost node is neither started nor healthy, but still prevents completion.
         var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
-            && (condition == StartCondition.Completed || task.Status.State.IsTerminal()
-                || !NodeFitness.IsLost(state, task)));
-        // A migration must not start against a database that is about to stop.
-        if (condition != StartCondition.Completed && service.UpdateStatus is { IsInProgress: true }
+            && (awaitsCompletion || task.Status.State.IsTerminal() || !NodeFitness.IsLost(state, task)));
+        // Only updated tasks count: a migration must not start against a database that is about to stop.
+        if (!awaitsCompletion && service.UpdateStatus is { IsInProgress: true }
             && !UpdateGate.IsBlocked(state, service))
             active = active.Where(new UpToDate(state, service).Includes);
         return condition switch

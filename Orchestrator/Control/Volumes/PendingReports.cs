@@ -3,9 +3,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// After a cluster restore, a node may have a copy of a volume that the state lacks. Writes to an older or a new, empty
-/// copy would diverge from it, so tasks with volumes wait until every node has reported its volumes or is removed.
-/// A copy's generation is the time when it last became current or stale. Pure; one instance for each decision.
+/// Keeps tasks with volumes from starting after the cluster state was restored from a backup. A node may then have a
+/// copy (a volume's data on one node) that the state lacks. Writes to an older or empty copy would diverge from it, so
+/// tasks wait until every node has reported its volumes or is removed. Pure; one instance for each decision.
 /// </summary>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
@@ -22,7 +22,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             .Select(node => node.Description.Hostname),
     ];
 
-    /// <summary>Names with a reported copy that <see cref="VolumeRecovery"/> is about to record.</summary>
+    /// <summary>The volumes that a node has reported, and that <see cref="VolumeRecovery"/> will store next.</summary>
     private HashSet<string> Unrecorded => field ??=
     [
         .. state.Nodes.Values.Where(VolumeRecovery.AppliesTo)
@@ -47,7 +47,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     };
 
     /// <summary>
-    /// Marks all volumes of a restored state as created. Since the backup they may have been written to, moved or
+    /// Marks all restored volumes as existing on their nodes. Since the backup they may have been written to, moved or
     /// reset, so they must neither be forgotten nor be mounted without a check.
     /// </summary>
     public static IEnumerable<Change> AssumeCreated(StateSnapshot state) => state.Volumes.Values
@@ -55,7 +55,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         .Select(copy => Change.Update(copy with { IsCreated = true }));
 
     /// <param name="failsOver">the task may start without the data of a node that is down</param>
-    /// <returns>null if the name's copy is known to be current, or it may get its first one</returns>
+    /// <returns>null if the volume's active copy is known to be the newest, or its first copy may be created</returns>
     public string? ReasonToWait(string name, bool failsOver)
     {
         var copies = state.Volumes.StartingWith($"{name}/").Select(row => row.Value).ToList();
@@ -75,12 +75,13 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.DisplayName(name)} is being added" : null;
     }
 
-    /// <summary>The copy's node may have been down when the copy was replaced, and would not know that.</summary>
+    /// <summary>The copy became current before the restore. If it was replaced later, its node may not know.</summary>
     private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Forks is [.., var restore]
         && copy.Generation < restore.At.ToUnixTimeMilliseconds()
         && state.Node(copy.NodeId) is { IsDown: false } && Unreported.Length > 0;
 
-    /// <summary>A user has reset the volume after the restore, when the node was already down.</summary>
+    /// <summary>A user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
+    /// <remarks>The generation is the time at which the copy last became current or stale.</remarks>
     private static bool WasResetWithout(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
 }

@@ -54,7 +54,7 @@ public sealed class ContainerVariables
         }
     }
 
-    /// <summary>The container with its final variables and arguments, and with the label of hidden values.</summary>
+    /// <summary>The container with its final variables and arguments, and a label that lists those to redact.</summary>
     /// <param name="probes">the command lines of its exec probes</param>
     public ContainerSpec ApplyTo(ContainerSpec container, IEnumerable<ImmutableArray<string>> probes)
     {

@@ -3,10 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>
-/// Supervises background loops with a shared lifetime. A loop that fails or exits before cancellation stops the
-/// daemon, so that the failure cannot go unnoticed.
-/// </summary>
+/// <summary>Supervises background loops. One that fails or exits early stops the daemon, to be noticed.</summary>
 internal sealed partial class LoopGroup(HostContext context, ILogger logger) : IAsyncDisposable
 {
     /// <summary>How long shutdown waits for a loop that ignores cancellation.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader;
 
-/// <summary>Runs a leader loop's steps, with waits and retries. A change during a step is reported after it.</summary>
+/// <summary>Runs a controller's reconcile step on store changes and timers. No change during a step is lost.</summary>
 internal sealed partial class WatchLoop(string name, StateStore store, TimeProvider time, ILogger logger)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10), Jitter: 0);

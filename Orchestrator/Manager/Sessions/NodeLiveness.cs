@@ -6,7 +6,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Sessions;
 
 /// <param name="Suspects">nodes that get no new tasks from now on</param>
-/// <param name="Fenced">nodes whose lease has expired, so that they must have stopped their exclusive tasks</param>
+/// <param name="Lost">nodes to mark as down</param>
+/// <param name="Fenced">nodes whose lease has expired, so that they must have stopped their at-most-once tasks</param>
 internal sealed record LivenessResult(
     ImmutableArray<NodeId> Suspects, ImmutableArray<NodeId> Lost, ImmutableArray<NodeId> Fenced);
 
@@ -21,10 +22,10 @@ internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastHeartbeat> L
     /// <summary>The nodes that existed at the start. Their stored times are from another manager's clock.</summary>
     public IReadOnlySet<string> InitialNodes { get; init; } = ImmutableHashSet<string>.Empty;
 
-    /// <summary>When this manager last resumed after a stall. Its own stall must not count against the nodes.</summary>
+    /// <summary>All timeouts restart at this time, so that a stall of this manager counts against no node.</summary>
     public DateTimeOffset ResumedAt { get; init; }
 
-    /// <summary>Several nodes timed out and at most one responds: see <see cref="NodeLiveness.Adjust"/>.</summary>
+    /// <summary>Several nodes timed out and at most one responds, so this manager is probably partitioned.</summary>
     public bool MayBeIsolated { get; init; }
 
     /// <summary>Empty when unknown.</summary>
@@ -46,17 +47,14 @@ internal static class NodeLiveness
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Added to the heartbeat timeout of the manager's own node. That host is evidently up, so only an agent that stays
-    /// broken is a reason to replace its tasks.
-    /// </summary>
+    /// <summary>Added for the manager's own node: its host is up, so only a lasting agent failure counts.</summary>
     private static readonly TimeSpan LocalNodeGrace = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Detects problems on the manager's own side. If several nodes time out together and only the manager's own is
-    /// left, the manager is probably partitioned, so it extends the timeouts. When heartbeats resume, all nodes get
-    /// the first-contact timeout again. This affects only a single manager: with several, it would lose leadership.
-    /// The timeouts also start only with the first heartbeat from any node, which can be slow on a busy host.
+    /// Extends the timeouts if missing heartbeats may be this manager's fault. In order: no node has sent one yet, as
+    /// on a busy host; the local agent's are late; or several nodes time out together and only one is left. The last
+    /// case is a partition, and affects only a single manager: with several, it would lose leadership. When the
+    /// partition ends, all timeouts restart.
     /// </summary>
     public static HeartbeatLog Adjust(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
     {
@@ -97,8 +95,8 @@ internal static class NodeLiveness
     }
 
     /// <summary>
-    /// The node may have renewed its lease until its last heartbeat, with this leader or the previous one. It is fenced
-    /// once that lease and the longest stop grace period of its exclusive tasks have elapsed.
+    /// A node runs exclusive (at-most-once) tasks under a lease, which it may have renewed until its last heartbeat to
+    /// any leader. It is fenced once that lease and the longest stop grace period of these tasks have elapsed.
     /// </summary>
     public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog beats, DateTimeOffset now)
     {
@@ -122,6 +120,7 @@ internal static class NodeLiveness
     {
         if (node.IsDown)
             return false;
+        // A closed session shows that the host is up, so its daemon gets the time for a restart.
         var mayRestart = beats.LastSeen.TryGetValue(node.Key, out var last) && last.HasClosed
             && limits.Down < Defaults.DaemonRestart;
         var time = mayRestart ? Defaults.DaemonRestart : limits.Down;

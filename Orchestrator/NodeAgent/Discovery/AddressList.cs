@@ -5,9 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>
-/// The syntax of addresses and ranges. Errors never quote the input, which may come from a store or a wrong file.
-/// </summary>
+/// <summary>Parses addresses. Errors never quote the input, which may come from a store or a wrong file.</summary>
 internal static partial class AddressList
 {
     public const int MaxAddresses = 1024;

@@ -28,12 +28,12 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     private ImmutableList<string> _order = [.. configured.Concat(discovered).Distinct(StringComparer.Ordinal)];
     private SessionSettings _settings = new();
     private string? _lastConnected;
-    private string? _tryOnce;
+    private string? _tryOnce; // a redirect or suggestion, which precedes _order for one attempt
     private string? _suggested;
     private volatile bool _hasSession;
     private string _redirect = "";
     private int _failures;
-    private int _electionAttempts;
+    private int _electionAttempts; // how many more failures use ElectionBackoff
 
     /// <summary>The latest settings received from a manager.</summary>
     public SessionSettings Settings => Volatile.Read(ref _settings);
@@ -54,7 +54,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         _order.Count < 2 ? ClusterConnector.ConnectTimeout : ConnectBackoff.Delay(_failures / _order.Count + 1, 0);
 
     /// <summary>The settings are from a stale leader: this node has seen a higher term, even in a past run.</summary>
-    /// <remarks>A restore resets the terms and changes the incarnation, so terms compare only within one.</remarks>
+    /// <remarks>A cluster restore resets the Raft terms, so they compare only within one incarnation.</remarks>
     public bool IsStale(SessionSettings settings) =>
         settings.Incarnation == Settings.Incarnation && settings.Term < Settings.Term;
 

@@ -5,19 +5,21 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Executes the steps of one task sequentially. A hint is a runtime event that triggers an inspection. Fencing stops
-/// the task regardless of its desired state, and cancels the calls that would delay the stop.
+/// The reconcile loop of one task, like a kubelet's pod worker. Runs the steps that <see cref="TaskStepper"/> chooses,
+/// one at a time. Fencing stops the task regardless of its desired state, and cancels calls that would delay the stop.
 /// </summary>
 internal sealed class TaskRunner(
     TaskAndContainer initial, AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events)
 {
-    /// <summary>Debounces hints: those this soon after an inspection mostly repeat its result.</summary>
+    /// <summary>Delays an inspection that is requested this soon after another: it would mostly repeat it.</summary>
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
     private readonly Signal _signal = new(agent.Clock);
     private readonly TaskCompletionSource _hasContainer = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskAndContainer _view = initial;
+
+    // Each is null or cancels the running runtime call. EndWaits decides when.
     private CancellationTokenSource? _preparing;
     private CancellationTokenSource? _starting;
     private CancellationTokenSource? _delayingFence;
@@ -79,13 +81,13 @@ internal sealed class TaskRunner(
     }
 
     /// <summary>
-    /// The end of a suspended task lets the managers switch its volume. Unless its shutdown is saved by then, the next
-    /// daemon could resume it on the stale copy.
+    /// A suspended task is stopped for an operation on its volume. Once it ends, the managers may switch to another
+    /// copy of the volume. Unless that end is saved first, a restarted daemon could resume the task on the stale copy.
     /// </summary>
     public static bool MustSaveBefore(Step.Report report, TaskRecord task) =>
         task.Status.Suspension is not null && report.Status.State.IsTerminal();
 
-    /// <summary>Signals that the container may have changed.</summary>
+    /// <summary>Requests an inspection, because a runtime event shows that the container may have changed.</summary>
     public void Hint()
     {
         lock (_lock)
@@ -117,7 +119,7 @@ internal sealed class TaskRunner(
                     await CallAsync(call, ct);
                     break;
                 case Step.Wait { Until: null } when hasScratch && view.Task.Status.State.IsTerminal():
-                    await calls.Scratch.DeleteAsync(TaskId, ct);
+                    await calls.Scratch.DeleteAsync(TaskId, ct); // scratch volumes are Kubernetes' emptyDir
                     hasScratch = false;
                     break;
                 case Step.Wait wait:
@@ -151,10 +153,11 @@ internal sealed class TaskRunner(
                 Update(view => PodProgress.Inspected(view, containers, agent.Moment));
                 return;
             }
+            // StartMember starts a pod's pause container, init container or sidecar.
             if (call is Step.Start or StartMember { IsRestart: false } or RestartTask
                 && ReasonToWait(task.Assignment) is { } reason)
                 throw new RuntimeException(RuntimeFailure.Pending, reason);
-            // The next daemon must know why the container stopped or started, even if no manager is reachable.
+            // A restarted daemon must know why the container stopped or started, even if no manager is reachable.
             if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
                 events.SaveNow();
             if (call is RestartTask)
@@ -222,7 +225,7 @@ internal sealed class TaskRunner(
         {
             lock (_lock)
                 _hinted = false;
-            Update(TaskProgress.Invalidate);
+            Update(TaskProgress.Invalidate); // forgets the container's state, so that it is inspected again
             return;
         }
         if (hinted && (until is null || until > _inspectedAt + Debounce))

@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Volumes;
 
-/// <summary>Removes volumes and stores their identities for the managers, and keeps the node's volume list current.
-/// An identity records whether this node's copy of a volume is current, or was superseded by another.</summary>
+/// <summary>Removes volumes and writes their identity files for the managers, and keeps the node's volume list current.
+/// An identity file, stored beside the data, records whether this node's data is current or was replaced.</summary>
 internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor monitor)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -57,7 +57,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         }
     }
 
-    /// <summary>An update stays requested until the inventory shows it.</summary>
+    /// <summary>The managers keep requesting an update until the node's volume list shows it.</summary>
     public async Task StoreIdentitiesAsync(CancellationToken ct)
     {
         while (agent.Runtime is IVolumeRuntime runtime)
@@ -106,7 +106,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
             };
         try
         {
-            // A superseded copy would count as gone, and stay on the disk.
+            // With the requested generation, replaced data would count as already removed, and stay on the disk.
             await runtime.RemoveVolumeAsync(request.Volume with { Generation = long.MaxValue }, ct);
             LogRemoved(request.Volume.EngineName);
             return new VolumeRemovalResult { Removal = request.Id };

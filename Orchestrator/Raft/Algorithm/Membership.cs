@@ -22,10 +22,7 @@ public sealed record Membership
 /// <param name="Votes">false for a learner, which receives the log but does not count towards a quorum</param>
 public sealed record Member(MemberId Id, string Node, string Address, bool Votes);
 
-/// <summary>
-/// A Raft member's ID, assigned randomly when it joins. A host that leaves and rejoins, or loses its disk, gets a new
-/// one.
-/// </summary>
+/// <summary>A Raft member's random ID. A host that leaves and rejoins, or loses its disk, gets a new one.</summary>
 /// <param name="Value">0 = none</param>
 [SuppressMessage("Design", "CA1036", Justification = "The order only serves sorted collections.")]
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>

@@ -4,10 +4,10 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The keys of one directory: the file <c>keys</c>, replaced as a whole.</summary>
+/// <summary>The encryption keys of a Raft log directory, in the file <c>keys</c>. Autolock encrypts it.</summary>
 /// <remarks>
-/// File header, number of keys u32, the keys of 32 bytes each (the active one last), CRC-32C of the preceding bytes. A
-/// key's id is derived from the key, so a wrong key file is detected. Any thread may read; only one may write.
+/// The file is replaced as a whole: header, key count u32, keys of 32 bytes (the active one last), CRC-32C of the rest.
+/// A key's id is derived from the key, so a wrong key file is detected. Any thread may read; only one may write.
 /// </remarks>
 public sealed class LogKeys
 {

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>The embedded host script, and the unit that the installation script and the packages install too.</summary>
+/// <summary>The embedded files for setting up a host: a shell script, and the packages' systemd unit.</summary>
 internal static class MachineFiles
 {
     private const string DefaultCommand = "ExecStart=/usr/local/bin/swarmnet ";

@@ -23,12 +23,13 @@ internal sealed record StackState
 
     public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
 
+    /// <summary>Service names: DNS names and ports in front of services, like Kubernetes Services.</summary>
     public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
 
     /// <summary>Null if the caller or the manager cannot list them.</summary>
     public IReadOnlyList<BackupPolicyDto>? Backups { get; init; } = [];
 
-    /// <summary>Read only for manifests.</summary>
+    /// <summary>The gateway's ports. Fetched only for Kubernetes manifests.</summary>
     public GatewayPortsDto Gateway { get; init; } = new();
 
     /// <summary>Names of the secrets whose data differs from the plan.</summary>
@@ -117,7 +118,7 @@ internal sealed record StackState
         if ((wanted.Driver ?? secret.Spec.Driver) is not null)
             return wanted.Driver?.Name == secret.Spec.Driver?.Name
                 && StackSteps.IsSame(wanted.Driver?.Options, secret.Spec.Driver?.Options);
-        // Without the label the secret is not empty, and the daemon takes empty data as omitted.
+        // Only a label allows an empty secret. The update below cannot tell: the daemon takes empty data as omitted.
         if (wanted.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
             return false;
         var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };

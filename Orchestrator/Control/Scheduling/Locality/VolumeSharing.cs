@@ -13,13 +13,14 @@ internal sealed class VolumeSharing(StateSnapshot state)
         from name in NamesOf(service)
         select (Name: name, Service: service)).ToLookup(use => use.Name, use => use.Service, StringComparer.Ordinal);
 
-    /// <summary>A service with one replica mounts the volume, so there must be only one copy.</summary>
+    /// <summary>A service with one replica mounts the volume, so the volume must exist on only one node.</summary>
     public bool HasSingleUser(string name) =>
         _users[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
     public bool HasGlobalUser(string name) => _users[name].Any(service => service.Spec.Mode.IsPerNode);
 
     /// <summary>Nodes that suit all services linked to this volume by shared volumes; empty if unrestricted.</summary>
+    /// <param name="draft">the volumes, including those that the current scheduling decision has placed</param>
     public IEnumerable<NodeId> NodesFor(string name, VolumeDraft draft)
     {
         var names = new List<string> { name };

@@ -2,16 +2,16 @@ using Orchestrator.Control.Scheduling.Loads;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Evaluates a task move for the usage strategy. The source node's load already excludes the task.</summary>
-/// <remarks>
-/// The target always ranks better than the source, so no move is worth undoing. A relief move lowers the higher of the
-/// two loads. An availability move balances the task counts, and creates no hotter node.
-/// </remarks>
+/// <summary>
+/// Decides whether the usage strategy moves a running task, like Kubernetes' descheduler. A score is a node's load in
+/// millionths; the source's excludes the task. To ignore spikes, the source's low estimate is compared with the
+/// target's high one. The target always ranks better than the source, so no move is worth undoing.
+/// </summary>
 /// <param name="Freed">the usage on the source of the task and the tasks that move with it</param>
 /// <param name="Added">their expected usage on the target</param>
 internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
 {
-    /// <summary>A node with this score or more is hot.</summary>
+    /// <summary>A node with this score or more counts as overloaded.</summary>
     public const long Hot = 60 * NodeLoad.OnePercent;
 
     /// <summary>The target must stay this far below the source: more than the usual noise of samples.</summary>
@@ -19,11 +19,11 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
 
     private const long MinRelief = 2 * NodeLoad.OnePercent;
 
-    /// <summary>On a node with many small tasks, half of an average task is enough.</summary>
+    /// <summary>Whether the source's score drops enough. With many small tasks, half an average one suffices.</summary>
     public static bool JustifiesRestart(long before, long after, int tasks) =>
         before - after >= Math.Min(MinRelief, before / (2 * Math.Max(1, tasks)));
 
-    /// <returns>the reason for the move, or null</returns>
+    /// <returns>the reason for a move that lowers the higher of the two loads, or null</returns>
     public string? ForRelief(Candidate source, Candidate target)
     {
         var (before, after) = (source.Load!.LowScoreWith(Freed), source.Load.LowScoreWith(default));
@@ -34,7 +34,7 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
             : null;
     }
 
-    /// <inheritdoc cref="ForRelief"/>
+    /// <returns>the reason for a move that balances the task counts and overloads no node further, or null</returns>
     public string? ForAvailability(GroupNodes group, Candidate source, Candidate target)
     {
         var (onSource, onTarget) = (group.StayingOn(source), group.StayingOn(target));

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The complete policy for a path prefix. Every listed host has a scope with an empty path.</summary>
+/// <summary>The gateway policy for a path prefix, like an nginx location. Each host has one with no path.</summary>
 [MessagePackObject]
 public sealed record RouteScope
 {
@@ -25,7 +25,7 @@ public sealed record ForwardAuth
     /// <summary>Supplies the scheme, the Host header and the target. Its host is never resolved by DNS.</summary>
     [Key(1)] public required string Url { get; init; }
 
-    /// <summary>Copied from an approval to the request.</summary>
+    /// <summary>The headers that are copied from an approving response to the request.</summary>
     [Key(2)] public ImmutableArray<string> Headers { get; init; } = [];
 
     /// <summary>If not empty, the status 401 becomes a redirect to this URL, which may have variables.</summary>
@@ -47,9 +47,11 @@ public sealed record ErrorPage
     /// <summary>0 for 502, 503 and 504.</summary>
     [Key(0)] public int Status { get; init; }
 
+    /// <summary>The config object that contains the page.</summary>
     [Key(1)] public required string Config { get; init; }
 }
 
+/// <summary>The content of the config object that an <see cref="ErrorPage"/> refers to.</summary>
 [MessagePackObject]
 public sealed record GatewayPage
 {

@@ -40,7 +40,7 @@ public enum TaskErrorKind
     EngineEvent = 4,
 }
 
-/// <summary>How a new task spends its <see cref="Assignment.MinReady"/>, Kubernetes' <c>minReadySeconds</c>.</summary>
+/// <summary>Who enforces a new task's <see cref="Assignment.MinReady"/> (<c>minReadySeconds</c>), and how.</summary>
 public enum MinReadyKind
 {
     None = 0,

@@ -19,9 +19,7 @@ public enum ProbeKind
 }
 
 /// <summary>A readiness, liveness, startup or role probe.</summary>
-/// <param name="Target">
-/// the shell command, a URL with the host <c>localhost</c>, a port, a JSON array, or <c>PORT[/SERVICE]</c>
-/// </param>
+/// <param name="Target">by kind: shell command, URL of localhost, port, JSON array, or <c>PORT[/SERVICE]</c></param>
 /// <param name="Timing">has all timing fields set, and no test</param>
 public sealed record TaskProbe(ProbeKind Kind, string Target, HealthCheck Timing)
 {

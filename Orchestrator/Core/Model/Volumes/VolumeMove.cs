@@ -48,8 +48,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(16)] public bool IsCancelRequested { get; init; }
 
-    /// <summary>The <see cref="Draining.MoveRequestOf"/> that started it; empty if a user did, or if both the move and
-    /// that request are over.</summary>
+    /// <summary>The drain request that started the move; empty if a user started it, or once both are over.</summary>
     [Key(17)] public string Drain { get; init; } = "";
 
     /// <summary>The move failed because of its target node, so a drain tries another node.</summary>
@@ -63,7 +62,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 
     public bool IsFinished => Phase >= VolumeMovePhase.Completed;
 
-    /// <summary>The source is still the current copy, and the move can be cancelled.</summary>
+    /// <summary>The source node still has the authoritative data, and the move can be cancelled.</summary>
     public bool IsBeforeSwitch => Phase < VolumeMovePhase.Starting;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
@@ -84,7 +83,7 @@ public enum VolumeMovePhase
     /// <summary>The last changes are sent, verified and flushed.</summary>
     Finishing = 4,
 
-    /// <summary>The target is the current copy.</summary>
+    /// <summary>The target node has the authoritative data, and the tasks start there.</summary>
     Starting = 5,
 
     Completed = 6,

@@ -121,7 +121,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
-    /// <param name="acceptsData">the user confirms that the current data supersedes that of earlier snapshots</param>
+    /// <param name="acceptsData">the user confirms that a replaced or emptied volume supersedes its snapshots</param>
     private async Task StartAsync(HttpContext http, bool acceptsData)
     {
         var manager = context.RequireManager(http);
@@ -180,6 +180,7 @@ internal sealed class BackupEndpoints(ApiContext context)
                 throw ApiException.Unavailable("too many snapshot listings are in progress: try again");
             var result = await new ResticExchange(manager.Streams, manager.Time)
                 .TryAsync(node.Id, request, http.RequestAborted);
+            // Relates each snapshot to the volume's current data, and to the cluster that took it.
             var lineage = new VolumeLineage(state, new BackupCatalog(state), ns, name, result.Snapshots);
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
@@ -194,7 +195,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         }
     }
 
-    /// <summary>The volume's node, or else this manager, which knows the secrets anyway.</summary>
+    /// <summary>The node that runs restic: the volume's, or else this manager, which has the secrets anyway.</summary>
     private Node DefaultNode(StateSnapshot state, string ns, string name, BackupRepository repository)
     {
         var copies = BackupCatalog.ActiveCopies(state, ns, name);

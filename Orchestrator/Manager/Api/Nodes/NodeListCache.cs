@@ -7,10 +7,7 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>
-/// Caches the serialized node list, which waiting clients poll several times a second. It stays valid while the node
-/// table is the same instance and the Raft group's status is unchanged.
-/// </summary>
+/// <summary>Caches the serialized node list, which waiting clients poll several times a second.</summary>
 internal sealed class NodeListCache
 {
     private volatile CachedList? _last;

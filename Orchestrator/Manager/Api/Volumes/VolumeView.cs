@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Describes volumes and their copies (the data on one node). A hold locks a copy for one operation.</summary>
+/// <summary>Maps volumes to DTOs. Each stored <see cref="Volume"/> is a copy: the volume's data on one node.</summary>
 internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly VolumeUsers _users = new(state);
@@ -16,7 +16,7 @@ internal sealed class VolumeView(StateSnapshot state)
 
     public bool IsMissing(Volume volume) => _users.IsMissing(volume);
 
-    /// <summary>The copy was replaced, which the managers do not know because their state was restored.</summary>
+    /// <summary>The node reports that the copy was replaced, which the restored cluster state does not show.</summary>
     public bool IsSuperseded(Volume volume) => VolumeReference.To(volume)
         .IsSuperseded(state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName));
 
@@ -59,7 +59,7 @@ internal sealed class VolumeView(StateSnapshot state)
         UsedBy = NamesOf(_users.UsersOf(volume)),
         FailsOver = NamesOf(_users.UsersOf(volume).Where(
             task => task.PinnedNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
-        Operation = volume.Hold?.Reason,
+        Operation = volume.Hold?.Reason, // such as a move, which locks the copy
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
         Advice = volume.IsActive ? AdviceFor(volume) : null,

@@ -76,6 +76,7 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
                     : new ImageReply();
                 if (probe.Error.Length > 0)
                     return probe;
+                // The source waits for this reply, which tells it the layers to omit.
                 await FrameStream.WriteFrameAsync(stream, probe, token);
                 await stream.CompleteWritesAsync(token);
                 return await CallAsync(

@@ -8,14 +8,14 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The router: the node's network namespace for overlay traffic. The "uplink" is its veth pair to the host (<c>up0</c>,
-/// and <c>sn0</c> on the host). The "link" is its VXLAN device to the other routers (<c>vx0</c>). A partial setup left
-/// by a killed daemon is completed or recreated.
+/// The network namespace that routes a node's overlay traffic. A veth pair, the uplink, connects it to the host
+/// (<c>up0</c> inside, <c>sn0</c> on the host). The VXLAN device <c>vx0</c> connects it to the other nodes' routers.
+/// A partial setup left by a killed daemon is completed or recreated.
 /// </summary>
 internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns)
 {
     private const string OwnerTag = "swarmnet ";
-    private const string LinkNeighbor = "169.254.255.255";
+    private const string LinkNeighbor = "169.254.255.255"; // a placeholder, for the default route of table 100
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
     /// <summary>Writes only changed values, because writing some sysctls has side effects.</summary>
@@ -36,7 +36,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
         """;
 
-    /// <summary><c>tcp_migrate_req</c> moves pending connections from an exiting helper to its replacement.</summary>
+    /// <summary><c>tcp_migrate_req</c> moves pending connections from an exiting network helper to the next.</summary>
     private const string RouterSettings = """
         net/ipv4/tcp_migrate_req 1
         net/ipv4/ip_forward 1
@@ -138,7 +138,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal Task DeleteLinkAsync(CancellationToken ct) =>
         programs.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
 
-    /// <summary>Lists the existing chains, routes to other nodes, and gateway addresses.</summary>
+    /// <summary>Lists the existing nftables chains, routes to other nodes, and gateway addresses.</summary>
     internal async Task<RouterLeftovers> ListLeftoversAsync(CancellationToken ct)
     {
         var left = new SortedDictionary<string, KernelEntry>(StringComparer.Ordinal);
@@ -209,6 +209,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     }
 
     /// <summary>Routes replies by their mark before the local table: a client may use a router address.</summary>
+    /// <remarks>Table 101 leads to the host, and 100 to other nodes. <see cref="RouterRules"/> sets marks.</remarks>
     private async Task AddPolicyRulesAsync(string family, CancellationToken ct)
     {
         var rules = (await ReadAsync(["ip", family, "-j", "rule", "show"], ct))
@@ -246,9 +247,9 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     {
         var links = await programs.RunAsync(where, ["ip", "-j", "link", "show"], "", ct);
         using var document = JsonDocument.Parse(links);
-        return document.RootElement.EnumerateArray().Where(link => link.TryGetProperty("ifname", out _))
-            .ToDictionary(link => Text(link, "ifname"), link => new Device(
-                Text(link, "ifalias"), link.GetProperty("flags").EnumerateArray().Any(flag => flag.ValueEquals("UP"))));
+        return document.RootElement.EnumerateArray().Where(item => item.TryGetProperty("ifname", out _))
+            .ToDictionary(item => Text(item, "ifname"), item => new Device(
+                Text(item, "ifalias"), item.GetProperty("flags").EnumerateArray().Any(flag => flag.ValueEquals("UP"))));
     }
 
     private async Task<ImmutableArray<JsonElement>> ReadAsync(ImmutableArray<string> command, CancellationToken ct)
@@ -267,13 +268,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
 /// <param name="Exists">the router exists, with everything that was connected to it</param>
 /// <param name="IsUp">its interface to the host is up</param>
-/// <param name="Link">its <see cref="DataLink"/>; empty if incomplete; null if missing</param>
+/// <param name="Link">the VXLAN device's <see cref="DataLink"/> as text; empty if incomplete; null if missing</param>
 internal sealed record RouterObservation(bool Exists, bool IsUp, string? Link);
 
 /// <summary>The chains and routes that a previous daemon left in a router.</summary>
 internal sealed record RouterLeftovers(ImmutableArray<string> Chains, SortedDictionary<string, KernelEntry> Routes);
 
-/// <summary>The VXLAN device that connects the routers of all nodes.</summary>
+/// <summary>The settings of the VXLAN device. Their text form is stored as the device's alias.</summary>
 /// <param name="Self">number of this node</param>
 /// <param name="Port">the local UDP port</param>
 /// <param name="Local">the source address; null to follow the host's routes</param>

@@ -8,9 +8,7 @@ internal static class EngineMountMapper
     private static readonly Version ReadOnlyRecursionApi = new(1, 44);
     private static readonly Version SubpathApi = new(1, 45);
 
-    /// <exception cref="RuntimeException">
-    /// Rejected: this engine would ignore an option, and the mount would differ from the requested one
-    /// </exception>
+    /// <exception cref="RuntimeException">Rejected: this engine would ignore an option of the mount</exception>
     public static Engine.Mount Map(Mount mount, Version api)
     {
         RequireSupport(mount, api);

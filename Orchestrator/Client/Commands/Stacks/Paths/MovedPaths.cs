@@ -4,8 +4,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// The volume that replaces a relative bind mount is named after the path from the Compose file (its name). If that
-/// file moves, <c>./data</c> becomes <c>../data</c> or <c>./app/data</c>, and the path keeps its first name.
+/// Keeps the data of relative bind mounts when the Compose file moves. The volume that replaces such a mount is named
+/// after the relative path (<c>name</c> below). After a move, <c>./data</c> becomes <c>../data</c> or
+/// <c>./app/data</c>, which would select a new, empty volume. The plan therefore continues to use the old path.
 /// </summary>
 internal static class MovedPaths
 {
@@ -13,6 +14,7 @@ internal static class MovedPaths
     public static StackPlan KeepNames(Invocation run, StackPlan plan, DeployedPaths deployed)
     {
         var names = plan.ProjectPaths.Values.ToHashSet();
+        // A path has moved if the same mount was deployed with a similar path, which the plan no longer uses.
         var moves = (
             from service in plan.Services
             from mount in service.Spec.Mounts()
@@ -51,7 +53,7 @@ internal static class MovedPaths
         }
     }
 
-    /// <returns>null unless the name is in or above the moved path</returns>
+    /// <returns>the path before the move; null unless it is the moved path, is inside it or is a parent of it</returns>
     private static string? Rename(string name, (string Name, string Old) move)
     {
         if (PathNames.Within(move.Name, name) is { } inside)

@@ -6,12 +6,12 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
 /// <summary>
-/// Warns about writable bind mounts whose service is not pinned to the node with the data.
+/// Warns about writable bind mounts whose service is not pinned (in messages: "bound") to the node with the data.
 /// Managers cannot pin it themselves, because only the client knows whether a path is on a shared file system. Pure.
 /// </summary>
 internal static class UnpinnedPaths
 {
-    /// <summary>For a service that Docker's client has stored, which sends <c>./data</c> as an absolute path.</summary>
+    /// <summary>For a service written by Docker's CLI, which sends <c>./data</c> as an absolute path.</summary>
     public static IEnumerable<string> AfterWrite(StateSnapshot state, ServiceId id, string? userAgent)
     {
         if (!UserAgents.IsDocker(userAgent)
