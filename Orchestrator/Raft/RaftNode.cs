@@ -15,7 +15,6 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
 {
     private static readonly TimeSpan RotationTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>The poll interval while a key rotation waits for snapshots.</summary>
     private static readonly TimeSpan RotationPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly NodeLoopContext _context;

@@ -15,7 +15,6 @@ internal static class NameSearch
     public static async Task<NodeDto> NodeAsync(Invocation run, string name, CancellationToken ct) =>
         await WithHintAsync(run, NodeClient.Kind, await ResolveSelfAsync(run, name, ct), run.Api.GetNodeAsync, ct);
 
-    /// <summary>Returns this host's cluster membership.</summary>
     public static async Task<SwarmInfoDto> SwarmInfoAsync(Invocation run, CancellationToken ct) =>
         (await run.Api.GetInfoAsync(ct)).Swarm;
 

@@ -4,7 +4,10 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Access;
 
-/// <summary>Finds the specs, nodes and other services that control of a service gives access to. Pure.</summary>
+/// <summary>
+/// For privilege escalation checks: the specs, hosts and other services to which control of a service gives access. A
+/// service (the sharer) can use the network or volumes of another (its source), like containers in a pod. Pure.
+/// </summary>
 public static class ServiceReach
 {
     /// <summary>The specs in use, and those of tasks that are still stopping.</summary>
@@ -13,7 +16,7 @@ public static class ServiceReach
             LiveTasks(state, service).Where(task => task.Revision != service.TemplateRevision).Select(state.SpecOf),
             ReferenceEqualityComparer.Instance);
 
-    /// <summary>The host access that a task has through its node, and that its spec does not show.</summary>
+    /// <summary>The host access permissions that a task needs because of its node, beyond those of its spec.</summary>
     public static IEnumerable<HostNeed> NeedsOnNode(StateSnapshot state, ServiceTask task)
     {
         if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
@@ -21,7 +24,8 @@ public static class ServiceReach
         if (node.Runtime == NodeDescription.ProcessRuntime)
             yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
-        // The agent denies volumes with driver options to such a task, and its author must be able to fix the service.
+        // Volumes with driver options count as host access. The agent already denies them to a restricted task, so
+        // they require no permission here: the author must remain able to fix the service.
         if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
         var tracked = VolumeMounts.Of(state, task);
@@ -39,7 +43,7 @@ public static class ServiceReach
     }
 
     /// <summary>The services whose network or volumes this one shares, or may come to share.</summary>
-    /// <remarks>A service can be named like another's id. It hides the other one only until it is removed.</remarks>
+    /// <remarks>A reference can match one service's name and another's id, which applies after a removal.</remarks>
     public static IEnumerable<Service> Sources(StateSnapshot state, Service service)
     {
         foreach (var name in SourceNames(state, service))
@@ -52,10 +56,10 @@ public static class ServiceReach
         }
     }
 
-    /// <summary>The services that share this one's network or volumes, or wait to. Claims index them.</summary>
+    /// <summary>The services that share this one's network or volumes, or wait to.</summary>
     public static IEnumerable<Service> Sharers(StateSnapshot state, Service service)
     {
-        var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name))
+        var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name)) // an index
             .Concat(state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Key)))
             .Select(claim => state.Revisions.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value));
         foreach (var id in candidates.Distinct())

@@ -2,14 +2,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Keeps a manually set maintenance page through deployments and their rollbacks. Pure.</summary>
+/// <summary>The gateway shows a maintenance page instead of a service, or of one host and path (a scope; empty for the
+/// whole service). A page that a user set manually survives stack deployments and their rollbacks. Pure.</summary>
 public static class MaintenancePages
 {
-    /// <summary>The scopes (a host and path each) that have a page. An empty scope is the whole service.</summary>
     public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Scoped.Of(spec).Where(IsPage)
         .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
 
-    /// <summary>The next <see cref="Service.ManualMaintenance"/>.</summary>
+    /// <summary>The scopes whose page counts as manually set after this update.</summary>
     /// <param name="isManual">neither a deployment nor a rollback makes the change</param>
     public static ImmutableArray<string> ManualAfter(Service old, ServiceSpec next, bool isManual) =>
     [

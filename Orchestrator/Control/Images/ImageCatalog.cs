@@ -9,6 +9,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Control.Images;
 
+/// <summary>A pushed image on one node.</summary>
 public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 {
     public string Tag => PushedReference.TagOf(Name);
@@ -16,13 +17,13 @@ public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
     public ImagePlatform Platform => new(Image.Platform.Architecture, Image.Platform.Os, "");
 }
 
-/// <summary>Which pushed images the cluster has and needs, according to the nodes' descriptions. Pure.</summary>
-/// <remarks>A pushed image was sent to the nodes without a registry. A copy is such an image on one node.</remarks>
+/// <summary>Which nodes have or need pushed images, which clients send to nodes without a registry. Pure.</summary>
+/// <remarks>Each node reports its images in its description. A version of an image is one digest.</remarks>
 public static class ImageCatalog
 {
     private const string OlderNode = "the node runs an older version of swarmnet";
 
-    /// <summary>By node table: every service write needs the result, which reads the labels of all nodes.</summary>
+    /// <summary>Caches <see cref="HasCopies"/> by node table: every service write calls it, and it is slow.</summary>
     private static readonly ConditionalWeakTable<object, StrongBox<bool>> AnyCopy = [];
 
     public static IEnumerable<ImageCopy> Copies(StateSnapshot state) =>
@@ -53,7 +54,7 @@ public static class ImageCatalog
             state, Copies(state).Where(copy => copy.Image.Reference.StartsWith(prefix, StringComparison.Ordinal)));
     }
 
-    /// <summary>Pins a pushed tag that the client left unresolved, which nodes would pull from a registry.</summary>
+    /// <summary>Resolves pushed tags to digests, because nodes would pull a bare tag from a registry.</summary>
     /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
@@ -94,13 +95,13 @@ public static class ImageCatalog
         };
     }
 
-    /// <summary>Every task has a kept revision, so these include the images of all tasks.</summary>
+    /// <summary>The images of the specs in use or kept for rollback, which include those of all tasks.</summary>
     public static ImmutableArray<string> Needed(StateSnapshot state) =>
         [.. new InUse(state).Images().Select(use => use.Image)];
 
     /// <summary>
-    /// The latest pushes of the tags that services run in some pushed version. Removing one would make the next
-    /// deployment resolve its tag in a registry, where the name may belong to a third party.
+    /// The latest push of each tag that a service uses, even if not deployed yet. Removing it would make the next
+    /// deployment resolve the tag in a registry, where the name may belong to a third party.
     /// </summary>
     public static ImmutableArray<string> AwaitingDeployment(StateSnapshot state)
     {
@@ -121,7 +122,6 @@ public static class ImageCatalog
             .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service, image))
             .Where(use => PushedReference.IsPushed(use.image));
 
-    /// <inheritdoc cref="CurrentUses"/>
     public static IEnumerable<string> Current(StateSnapshot state) => CurrentUses(state).Select(use => use.Image);
 
     /// <summary>The current images that no available node has, each with a node to restore it to.</summary>
@@ -177,6 +177,7 @@ public static class ImageCatalog
         }
     }
 
+    /// <summary>Whether to garbage-collect the node's images: it has disk pressure, or too many.</summary>
     public static bool NeedsCollection(Node node)
     {
         var labels = node.Description.EngineLabels;
@@ -184,7 +185,7 @@ public static class ImageCatalog
             || (labels.Count > PushedImage.CollectAbove && CopiesOn(node).Count() > PushedImage.CollectAbove));
     }
 
-    /// <returns>null if the node can serve image requests, which version 0.2 and earlier cannot</returns>
+    /// <returns>why the node cannot serve image requests (version 0.2 and earlier cannot); null if it can</returns>
     public static string? SkipReason(Node node) => node switch
     {
         { IsDown: true } => "the node is down",
@@ -195,12 +196,12 @@ public static class ImageCatalog
         _ => null,
     };
 
-    /// <summary>Version 0.3 would let a push reuse another namespace's layers. It gets a copy when needed.</summary>
-    /// <returns>null if a client may push the image to the node</returns>
+    /// <summary>Why a client may not push to the node, or null. A namespace's image skips version 0.3, which would let
+    /// the push reuse another namespace's layers; such a node gets a copy when it needs one.</summary>
     public static string? PushSkipReason(Node node, ImageName image) =>
         PrivateImages.OwnerOf(image.Text) is null ? SkipReason(node) : PeerSkipReason(node);
 
-    /// <returns>null if the node has <see cref="PeerImage.SupportLabel"/> and can serve image requests</returns>
+    /// <returns>null if the node can serve image requests, including those for <see cref="PeerImage"/></returns>
     public static string? PeerSkipReason(Node node) =>
         SkipReason(node) ?? (node.Description.EngineLabels.ContainsKey(PeerImage.SupportLabel) ? null : OlderNode);
 

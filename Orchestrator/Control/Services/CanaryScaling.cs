@@ -2,10 +2,10 @@ using Orchestrator.Control.Traffic;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Chooses the slots to remove while a service has canaries, so that both revisions keep serving.</summary>
+/// <summary>Chooses the slots (replica numbers) to remove during a canary, so that both revisions serve.</summary>
 internal static class CanaryScaling
 {
-    /// <summary>Includes a promotion and a rollback, which remove the extra slot of the canary stage.</summary>
+    /// <summary>The canary stage lasts until promotion or rollback, which then remove its extra old slot.</summary>
     public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
         || service.UpdateStatus is { State: UpdateState.RollbackStarted }
         || (service.UpdateStatus is { State: UpdateState.Updating } && CanarySplit.IsRequested(service.Spec));
@@ -14,22 +14,22 @@ internal static class CanaryScaling
     /// <param name="replicas">at least 1</param>
     public static HashSet<int> Surplus(Service service, IEnumerable<ServiceTask> tasks, int replicas)
     {
-        // The slots to keep come first. Sorts are stable, so each later sort takes precedence over the earlier ones.
+        // Each order lists the slots to keep first. Ties keep this base order: serving slots, then the usual order.
         var slots = tasks.GroupBy(task => task.Slot).Reverse()
             .OrderByDescending(slot => slot.Any(task => task.Status.IsServing)).ToList();
-        if (!CanarySplit.IsCanaryStage(service))
+        if (!CanarySplit.IsCanaryStage(service)) // promoted or rolling back: "new" is the revision that stays
             return SlotsBeyond(replicas, slots.OrderByDescending(ServesNew));
-        if (service.UpdateStatus!.HasFailed)
+        if (service.UpdateStatus!.HasFailed) // the canaries have failed
             return SlotsBeyond(replicas, slots.OrderByDescending(ServesOld));
 
-        var old = slots.Where(slot => !slot.All(IsNew))
+        // Keep one slot with an old task (the baseline), then the canaries. A traffic split needs both revisions,
+        // so the baseline stays as an extra slot if the canaries fill all replicas.
+        var baseline = slots.Where(slot => !slot.All(IsNew))
             .OrderByDescending(ServesOld).ThenByDescending(HasCanary).FirstOrDefault();
-        // Traffic splitting needs both revisions, so one extra old task stays if the canaries fill all replicas.
-        var needsExtra = old is not null && !HasCanary(old) && slots.Count(HasCanary) >= replicas
-            && CanarySplit.IsRequested(service.Spec) && !ExclusiveServices.IsOnePerSlot(service.Spec);
-        return SlotsBeyond(
-            needsExtra ? replicas + 1 : replicas,
-            slots.OrderByDescending(slot => slot == old).ThenByDescending(HasCanary));
+        var allowsExtra = CanarySplit.IsRequested(service.Spec) && !ExclusiveServices.IsOnePerSlot(service.Spec);
+        var needsExtra = baseline is not null && !HasCanary(baseline) && slots.Count(HasCanary) >= replicas;
+        var preferred = slots.OrderByDescending(slot => slot == baseline).ThenByDescending(HasCanary);
+        return SlotsBeyond(needsExtra && allowsExtra ? replicas + 1 : replicas, preferred);
 
         bool IsNew(ServiceTask task) => task.Revision == service.TemplateRevision;
 

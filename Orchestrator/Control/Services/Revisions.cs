@@ -12,7 +12,11 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Services;
 
 /// <summary>A service's revision history: adding revisions, pruning them, and rolling back.</summary>
-/// <remarks>The template revision is the one that up-to-date tasks have, like a current ReplicaSet.</remarks>
+/// <remarks>
+/// Every change of the spec adds a revision. The template revision is the one that up-to-date tasks have, like a
+/// Deployment's current ReplicaSet. A rollback that a user requests returns to <see cref="Service.PreviousRevision"/>;
+/// a failed update returns to <see cref="UpdateStatus.From"/>. <see cref="Formats"/> are feature gates.
+/// </remarks>
 public static class Revisions
 {
     public const string InProgress = "update in progress";
@@ -22,7 +26,6 @@ public static class Revisions
     /// <summary>The number of newest revisions kept even if no task uses them.</summary>
     private const int KeptRevisions = 10;
 
-    /// <summary>Creates a service and its first revision.</summary>
     public static ImmutableArray<Change> First(StateSnapshot state, Service service)
     {
         service = service with { Spec = AutoscaledReplicas.ToStore(state, old: null, service.Spec) };
@@ -39,9 +42,8 @@ public static class Revisions
 
     /// <summary>Stores a changed service as its next revision.</summary>
     /// <param name="next">a copy of <paramref name="old"/> with the new spec and its allocations</param>
-    /// <param name="updateState">the update or rollback to start, if any task is outdated</param>
-    /// <param name="message">its status message</param>
-    /// <param name="isDeployment">resumes an update that a failure has paused, and never promotes a canary</param>
+    /// <param name="updateState">the update or rollback to start, with the message, if any task is outdated</param>
+    /// <param name="isDeployment">a stack deployment: resumes a failed update, and never promotes a canary</param>
     public static IEnumerable<Change> Next(
         StateSnapshot state, Service old, Service next, UpdateState updateState, string message, DateTimeOffset now,
         bool isDeployment = false)
@@ -58,10 +60,11 @@ public static class Revisions
         var template = equivalent?.Number ?? revision.Number;
         var continues = ContinuesUpdate(old, next, template, isDeployment);
         var continued = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        // The rollback target skips failed revisions and revisions that replaced no task.
+        // The old revision does not become the rollback target if its update is paused, or if this change
+        // (such as scaling) would hide the last one that replaced tasks.
         var replacesNoTask = updateState == UpdateState.Updating && template == old.TemplateRevision;
-        var keepsTarget = continues || old.UpdateStatus is { State: UpdateState.Paused, From: not null }
-            || (replacesNoTask && WouldRollBackTasks(state, old));
+        var wasPaused = old.UpdateStatus is { State: UpdateState.Paused, From: not null };
+        var keepsTarget = continues || wasPaused || (replacesNoTask && WouldRollBackTasks(state, old));
         var previousAuth = keepsTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
         yield return Change.Update(next with
         {
@@ -169,10 +172,9 @@ public static class Revisions
     }
 
     /// <summary>
-    /// The spec that a rollback restores: the whole previous spec. If the last change replaced no task, only the task
-    /// settings from before the last change that did; later replica counts and labels are then kept.
+    /// The spec that a requested rollback restores: the whole previous spec if it directly precedes the current one.
+    /// Otherwise only its task settings, so that later replica counts and labels are kept. Null if there is none.
     /// </summary>
-    /// <returns>null if no rollback is possible</returns>
     public static ServiceSpec? Previous(StateSnapshot state, Service service)
     {
         if (service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before)
@@ -204,7 +206,6 @@ public static class Revisions
         return names.Length == 0 ? [] : [new(WorkloadLabels.PullSecrets, names)];
     }
 
-    /// <summary>Promotes the canary, so that the update continues.</summary>
     public static Change Promoted(Service service, DateTimeOffset now) =>
         Change.Update(service with
         {
@@ -214,7 +215,7 @@ public static class Revisions
     public static UpdateStatus Promoted(UpdateStatus status) =>
         status with { State = UpdateState.Updating, Canary = 0, HasFailed = false };
 
-    /// <summary>The initial status of an update or a rollback.</summary>
+    /// <summary>The status with which an update or a rollback starts.</summary>
     /// <param name="service">the service before the change</param>
     /// <param name="template">the target template revision</param>
     public static UpdateStatus InitialStatus(
@@ -261,7 +262,7 @@ public static class Revisions
             || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
     }
 
-    /// <summary>Requires the networks, secrets and configs that the spec references.</summary>
+    /// <summary>Preconditions: the spec's networks, secrets and configs are unchanged at the commit.</summary>
     private static IEnumerable<Change> RequireReferences(StateSnapshot state, ServiceSpec spec)
     {
         foreach (var attachment in spec.Template.Networks)

@@ -3,11 +3,11 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// The update of a Kubernetes workload retries a failed pod until the update deadline. Meanwhile no further slot gets
-/// the new template. A slot's first failure is passed on in <see cref="RestartRecord.UpdateFailedAt"/>.
+/// The update of a Kubernetes workload retries a failed pod (task) until the update deadline. Meanwhile no further slot
+/// (replica) is updated. Replacements inherit the first failure through <see cref="RestartRecord.UpdateFailedAt"/>.
 /// </summary>
 /// <param name="startedAt">the start of the update</param>
-/// <param name="monitor">how long a pod must be ready to count as working</param>
+/// <param name="monitor">how long a pod must be ready to count as stable, like <c>minReadySeconds</c></param>
 internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset startedAt, TimeSpan monitor)
 {
     private bool? _isRetrying;
@@ -24,7 +24,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
         && service.UpdateStatus is { State: UpdateState.Updating, Canary: 0 }
         && service.Spec.Update is null or { FailureAction: null or FailureAction.Pause, MaxFailureRatio: 0 };
 
-    /// <summary>The first pods of an update, and retried ones, replace no old pod until they are stable.</summary>
+    /// <summary>An unstable new pod replaces no old pod if it is a retry, or if no new pod is stable yet.</summary>
     public bool IsUnproven(ServiceTask task) =>
         IsUpdated(task) && (FirstFailure(task) is not null || !HasStablePod) && !IsStable(task);
 
@@ -35,7 +35,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
             return null;
         if (task.Restart?.UpdateFailedAt is { } earlier && earlier >= startedAt)
             return earlier;
-        // A pod that restarts in place never ends.
+        // A pod that restarts in place has no end time, so its start within this update is used instead.
         if (task.Status.Restarts > 0)
         {
             var started = task.RunningSince ?? task.Meta.CreatedAt;

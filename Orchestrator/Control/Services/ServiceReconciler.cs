@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Reconciles the tasks of one service with its spec. Pure: (view, now) → changes.</summary>
+/// <summary>Reconciles a service's tasks with its spec, like a ReplicaSet controller. Pure: returns changes.</summary>
 public static class ServiceReconciler
 {
     public static Decision Decide(ReconcileContext context, ServiceId id)
@@ -17,7 +17,7 @@ public static class ServiceReconciler
             : Reconcile(context, service);
     }
 
-    /// <summary>The full reconciliation, without the fast path.</summary>
+    /// <summary>The full reconciliation, without the fast path for a service that needs no changes.</summary>
     internal static Decision Reconcile(ReconcileContext context, Service service)
     {
         var (id, plan, history) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
@@ -28,10 +28,10 @@ public static class ServiceReconciler
             : progress.FailureChanges();
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
-        if (OneShots.AwaitedBy(context.State, service) is not null)
+        if (OneShots.AwaitedBy(context.State, service) is not null) // the update waits for a job or migration
             plan.WakeAt(plan.Now + OneShots.Poll);
         ReconcileTasks(plan, service, progress);
-        Reaper.Apply(plan, history);
+        Reaper.Apply(plan, history); // deletes removed tasks, and history beyond the limit
         var decision = plan.ToDecision();
         // Checking for the update's end may request a wake-up, so the decision is built again.
         if (decision.Changes.IsEmpty)
@@ -45,7 +45,7 @@ public static class ServiceReconciler
             Changes =
             [
                 .. preconditions, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service),
-                .. FormerNodes.Record(context.State, service, decision.Changes),
+                .. FormerNodes.Record(context.State, service, decision.Changes), // the nodes that have its images
             ],
         };
     }
@@ -53,11 +53,11 @@ public static class ServiceReconciler
     /// <summary>The order matters: each step sees the changes of the earlier ones.</summary>
     private static void ReconcileTasks(TaskPlan plan, Service service, UpdateProgress progress)
     {
-        Failover.Apply(plan, progress);
+        Failover.Apply(plan, progress); // the tasks of down nodes
         switch (service.Spec.Mode.Kind)
         {
             case ModeKind.Replicated:
-                Replacement.Apply(plan, progress);
+                Replacement.Apply(plan, progress); // ended and evicted tasks
                 Scaling.Apply(plan, service, progress);
                 break;
             case ModeKind.Global:

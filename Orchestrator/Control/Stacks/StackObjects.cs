@@ -41,7 +41,7 @@ public sealed class StackObjects(StateSnapshot state, string stack)
         return labels?.GetValueOrDefault(StackLabels.Namespace);
     }
 
-    /// <summary>Ignores forced restarts, and the restrictions that come from a spec's author.</summary>
+    /// <summary>Ignores <c>ForceUpdate</c>, and the host access restrictions that the author's role adds.</summary>
     public static bool AreSame(ServiceSpec obj, ServiceSpec other) =>
         ReferenceEquals(obj, other) || DigestOf(obj).AsSpan().SequenceEqual(DigestOf(other));
 
@@ -51,9 +51,9 @@ public sealed class StackObjects(StateSnapshot state, string stack)
 
     public bool Owns(IStoreObject value) => StackOf(value) == stack && ((INamespaced)value).Namespace == state.Scope;
 
-    /// <summary>Omits a manually set maintenance page, so that a rollback never enables or disables it.</summary>
+    /// <summary>Records the stack's current objects in the revision, like a Helm release. Omits a manually set
+    /// maintenance page, so that a rollback never enables or disables it.</summary>
     /// <param name="omitted">objects that are about to be pruned</param>
-    /// <returns>the revision with the stack's current objects</returns>
     public StackRevision RecordIn(StackRevision revision, IEnumerable<PlannedRemoval>? omitted = null)
     {
         var keys = (omitted ?? []).Select(removal => removal.Key).ToHashSet(StringComparer.Ordinal);

@@ -28,7 +28,6 @@ public static class Suggestions
     private static int Rank(string typed, string name) =>
         typed.Length >= 3 && name.StartsWith(typed, StringComparison.OrdinalIgnoreCase) ? 0 : Distance(typed, name);
 
-    /// <summary>Edits that turn <paramref name="a"/> into <paramref name="b"/>, ignoring case.</summary>
     public static int Distance(string a, string b)
     {
         var beforePrevious = new int[b.Length + 1];

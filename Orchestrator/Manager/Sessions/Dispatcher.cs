@@ -7,8 +7,8 @@ using Orchestrator.Manager.Sessions.Networks;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// The manager side of the agent protocol. Create one for each leadership term, and run it once. It serves agents only
-/// while <see cref="RunAsync"/> is running.
+/// The manager side of the agent protocol, like SwarmKit's dispatcher. Each agent has a session, which sends pending
+/// changes when it is woken. Create one for each leadership term, and run it once: it serves agents only meanwhile.
 /// </summary>
 public sealed class Dispatcher
 {
@@ -50,7 +50,6 @@ public sealed class Dispatcher
 
     internal Admission Admission { get; }
 
-    /// <summary>The addresses of standalone containers on cluster networks.</summary>
     internal StandaloneAddresses StandaloneAddresses { get; }
 
     internal CloneGuard Clones { get; }
@@ -108,7 +107,7 @@ public sealed class Dispatcher
         }
     }
 
-    /// <summary>Queues a stream invitation on the node's session, without waiting for one.</summary>
+    /// <summary>Asks the agent to open a stream (logs, exec) to a manager. Does not wait for a session.</summary>
     internal InviteOutcome Invite(NodeId node, StreamInvitation invitation)
     {
         if (_shared.Sessions.Find(node) is not { IsStarted: true, Hello: { } hello } session)

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Usage;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>The state that the sessions of all nodes share.</summary>
+/// <summary>The leader's state that the sessions (agent connections) of all nodes share.</summary>
 internal sealed record SessionsContext(
     DispatchingContext Dispatch, SessionTable Sessions, StatusIntake Intake, NodeWriter Nodes)
 {
@@ -14,13 +14,14 @@ internal sealed record SessionsContext(
 
     public StateSnapshot State => Dispatch.Store.Current;
 
-    /// <summary>The newest table that sessions may send. Its changes have already been processed.</summary>
+    /// <summary>The newest routes that sessions may send. <see cref="Held"/> has already seen them.</summary>
     public RouteTable Table
     {
         get => _table;
         set => _table = value;
     }
 
+    /// <summary>Task stops that are delayed until the nodes no longer route to those tasks.</summary>
     public HeldStops Held { get; } = new(Sessions, Dispatch.Time);
 
     public UsageIntake Usage { get; } = new(Dispatch, Sessions);

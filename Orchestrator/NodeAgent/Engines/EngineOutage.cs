@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Engines;
 
 /// <summary>
-/// Decides a task's status while its engine does not respond. A task whose processes still run is left alone
+/// Decides a task's status while its Docker engine does not respond. A task whose processes still run is left alone
 /// (live-restore, or a hung engine). The others end, so that the managers replace them elsewhere.
 /// </summary>
 /// <param name="Duration">the time since the engine first failed to respond</param>
@@ -29,7 +29,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             return status.IsServing ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
-        // A replacement could run beside it, which an exclusive task or a single-writer volume forbids.
+        // A hung engine may yet start it beside its replacement: unsafe if exclusive, or with a single-writer volume.
         if (mayStillStart && IsExclusive(task.Assignment))
             return null;
         return FinalStatusOf(task, hasRun, now);

@@ -4,8 +4,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>
-/// Derives the configuration of a node's proxy from its desired network state. The mesh is the service mesh. An alias
-/// is a port of a service name (like a Kubernetes Service) that leads to a mesh port of a service. Pure.
+/// Derives the configuration of a node's HTTP proxy from its desired network state. The proxy serves domains (like an
+/// Ingress) and the service mesh: local tasks (callers) dial a virtual IP and port (a target), which nftables redirects
+/// to the proxy. An alias is a further target, on the IP of a service name (like a Kubernetes Service). Pure.
 /// </summary>
 internal static class ProxyConfigs
 {
@@ -59,13 +60,13 @@ internal static class ProxyConfigs
         if (targets.Length == 0)
             return true;
 
-        // An attached container or a task that the view lacks never becomes a caller.
+        // Only a local task of the view must be registered as a caller; an attached container never is.
         return targets.All(mesh.Targets.Contains)
             && (desired.View.Tasks.GetValueOrDefault(id.Value) is not { } task || !IsCaller(task, desired.View)
                 || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address))));
     }
 
-    /// <summary>Adds <see cref="UplinkRange.TrustedSource"/>, the source of the host's trusted connections.</summary>
+    /// <summary>Also trusts the SNAT address from which the host forwards trusted proxies' connections.</summary>
     private static ProxySettings WithTrustedSources(ProxySettings settings) => settings with
     {
         TrustedProxies = Extend(settings.TrustedProxies), ProxyProtocolPeers = Extend(settings.ProxyProtocolPeers),
@@ -106,7 +107,7 @@ internal static class ProxyConfigs
             })).ToLookup(pair => pair.Id, pair => pair.Alias);
     }
 
-    /// <summary>A former alias stays while its name has the address and no other alias has the port.</summary>
+    /// <summary>Keeps a removed alias for open connections while its IP exists and its target is not reused.</summary>
     private static ImmutableArray<ProxyService> WithFormerAliases(
         ImmutableArray<ProxyService> services, NetworkView view, ProxyConfig? before)
     {
@@ -151,7 +152,7 @@ internal static class ProxyConfigs
             .SelectMany(task => task.Addresses).Select(address => address.Network)
             .Concat(desired.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
 
-    /// <summary>Without the ingress network, whose tasks cannot call each other.</summary>
+    /// <summary>Tasks cannot call each other on the ingress network.</summary>
     private static HashSet<NetworkId> Callable(NetworkIntent desired, IEnumerable<NetworkId> networks) =>
         [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
 

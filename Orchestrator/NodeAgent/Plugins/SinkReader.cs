@@ -5,9 +5,9 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Plugins;
 
 /// <summary>
-/// Copies one container's log into a sink's queue. A full queue only pauses this reader: the runtime's log files are
-/// the buffer, and the task never waits for them to be read. A reader that was paused for long is "late": log rotation
-/// may have overtaken it, so it reopens the log at its position to detect a gap.
+/// Copies one container's log into the queue of a log sink (a plugin that ships logs). A full queue pauses only this
+/// reader, never the task: the runtime's log files are the buffer. A reader that was paused for long is "late": log
+/// rotation may have overtaken it, so it reopens the log at its saved position to detect lost lines (a gap).
 /// </summary>
 internal sealed class SinkReader(
     SinkContainer saved, IContainerRuntime runtime, SinkProgress progress, ChannelWriter<SinkEntry> queue,
@@ -26,7 +26,7 @@ internal sealed class SinkReader(
     private SinkContainer _container = saved;
     private bool _wasRunning;
 
-    /// <summary>The container's progress at the runtime's last system message, which a reopen may repeat.</summary>
+    /// <summary>The position of the runtime's last system message, to skip its repetition after a reopen.</summary>
     private SinkContainer? _noticed;
 
     private enum ReadEnd
@@ -69,6 +69,7 @@ internal sealed class SinkReader(
         }
     }
 
+    /// <returns>false if the log must be opened again</returns>
     private async Task<bool> TryFinishAsync(CancellationToken ct)
     {
         var container = await InspectAsync(ct);
@@ -78,23 +79,22 @@ internal sealed class SinkReader(
             var end = container.State == ContainerState.Created ? ReadEnd.Complete : await ReadAsync(container, ct);
             if (end == ReadEnd.Reopen)
                 return false;
-            container = await InspectAsync(ct);
-            // Only a log that was opened after the exit is read from a fixed set of files.
-            if (end == ReadEnd.Late && _wasRunning && container is not null)
-                return false;
-            if (end == ReadEnd.Complete || container is not null)
+            if (await InspectAsync(ct) is { } current)
+            {
+                // A log that was opened before the exit may have gained files that a late reader has not seen.
+                if (end == ReadEnd.Late && _wasRunning)
+                    return false;
                 await SetCompleteAsync(true, ct);
-            if (container is not null)
-                return container.State != ContainerState.Running;
+                return current.State != ContainerState.Running;
+            }
+            if (end == ReadEnd.Complete)
+                await SetCompleteAsync(true, ct);
         }
         await EndAsync("lines may be missing: the container was removed before its log was read", ct);
         return IsRemoved = true;
     }
 
-    /// <summary>
-    /// A late reader reopens the log as soon as it is idle. The next line may be the last one of a task that is being
-    /// removed, and then no log is left to reopen.
-    /// </summary>
+    /// <summary>A late reader reopens the log when idle: at the next line, the container may be removed.</summary>
     private async Task<ReadEnd> ReadAsync(ContainerObservation container, CancellationToken ct)
     {
         using var idle = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
@@ -113,7 +113,8 @@ internal sealed class SinkReader(
         ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
-        var (resumption, joiner, isRemoved) = (new LogResumption(_container.Position), new CharacterJoiner(), false);
+        var (resumption, joiner) = (new LogResumption(_container.Position), new CharacterJoiner());
+        var isRemoved = false;
         var options = new LogOptions { Follow = true, Since = resumption.Since };
         var opened = clock.GetUtcNow();
         var (paused, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
@@ -130,8 +131,7 @@ internal sealed class SinkReader(
                 continue;
             }
             openingTime ??= clock.GetUtcNow() - opened;
-            // Docker silently skips files that were created and rotated while a reader was paused. Reading again from
-            // the position shows whether that happened.
+            // Docker silently skips files that were created and rotated during a pause. Reopening detects that.
             if (IsLate() && line.Timestamp > opened && !isRemoved)
             {
                 if (await InspectAsync(ct) is not null)

@@ -5,9 +5,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// The files through which the agent and <see cref="LockedFence"/> share the exclusive tasks (never two per slot) and
-/// their fencing (forced stop). They hold no secret and are never encrypted, so a manager locked by autolock can read
-/// them. They need no flush, because no task survives the host.
+/// An exclusive task never runs beside its replacement: a node that loses contact with the leader fences (stops) it.
+/// These files let <see cref="LockedFence"/> do that on a manager locked by autolock. They hold no secret and are never
+/// encrypted. They need no flush, because no task survives the host.
 /// </summary>
 /// <param name="directory">the agent's data directory</param>
 internal sealed partial class ExclusiveTaskFiles(string directory, ILogger log)

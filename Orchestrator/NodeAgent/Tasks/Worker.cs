@@ -7,15 +7,14 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Runs the assigned tasks, with one runner per task, runtime events and a periodic full resync.</summary>
+/// <summary>Runs the assigned tasks, like a kubelet, with one runner (control loop) per task. Runtime events and a
+/// periodic resync only send hints, which make a runner inspect its container again.</summary>
 internal sealed partial class Worker(
     AgentContext agent, RunnerTable runners, StatusOutbox outbox, ContainerLister lister) : IDisposable
 {
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan ShutdownPoll = TimeSpan.FromMilliseconds(100);
-
     private static readonly TimeSpan ReceiptTimeout = TimeSpan.FromSeconds(5);
 
     private readonly DuplicateStopper _duplicates = new(agent);
@@ -101,7 +100,6 @@ internal sealed partial class Worker(
                 runner.Retry();
     }
 
-    /// <inheritdoc cref="EngineOutage"/>
     public void Apply(EngineOutage outage)
     {
         if (agent.Runtime is IEngineRuntime engine)
@@ -224,7 +222,7 @@ internal sealed partial class Worker(
             await _sweep.WaitAsync(agent.Options.SweepInterval, ct);
             try
             {
-                // Read first: only then has the comparison given every remaining container a runner.
+                // Read before reconciling: only with a complete assignment set does every container get a runner.
                 var isSynced = Volatile.Read(ref _isSynced);
                 Reconcile(await lister.ListAsync(ct));
                 if (isSynced)

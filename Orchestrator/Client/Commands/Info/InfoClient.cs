@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Info;
 
-/// <summary>API calls about the daemon itself.</summary>
 internal static class InfoClient
 {
     private const string LogLevelPath = "/swarmnet/v1/log-level";

@@ -4,6 +4,7 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.ServiceNames;
 
+/// <summary>A service name is a DNS name and virtual IP in front of services, like a Kubernetes Service.</summary>
 internal static class ServiceNameCommands
 {
     private static readonly string[] Shown = ["Name", "DnsName", "Network", "Address", "Ports", "Services", "Ready"];

@@ -10,9 +10,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Keeps the services of a stack with the data in their project paths: bind mount sources such as <c>./data</c>, which
-/// are relative to the Compose file. A path's name is that relative form, and its source is the absolute one. A path
-/// is bound when the cluster has recorded the node that has its data, which works like a node affinity.
+/// Keeps a stack's services with the data of their relative bind mounts (project paths). A path's name is its form in
+/// the Compose file, such as <c>./data</c>; its source is the absolute path, which depends on the checkout. To bind a
+/// path is to record in the cluster which node has its data, like the node affinity of a local PersistentVolume.
 /// </summary>
 internal static class StackPaths
 {
@@ -41,8 +41,8 @@ internal static class StackPaths
         return KeepBindSources(run, plan, onNodes);
     }
 
-    /// <summary>After the deployment has converged: only a volume's node knows whether it has data.</summary>
-    /// <exception cref="CliException">tasks run on other files than those that this command has sent</exception>
+    /// <summary>Checks the uploads after convergence, because only a volume's node knows whether it has data.</summary>
+    /// <exception cref="CliException">a volume that this command populates lacks the uploaded files</exception>
     public static async Task RequireAppliedFilesAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
         List<string> failures = [];
@@ -98,7 +98,7 @@ internal static class StackPaths
         return plan;
     }
 
-    /// <summary>On the node itself, the user can see both folders, and may have moved the project.</summary>
+    /// <summary>The CLI runs on the path's node, and the old source is gone or the new checkout has data.</summary>
     private static bool IsMovedLocally(Invocation run, string folder, BoundPathDto old, string name, string source)
     {
         var isMissing = old.Local && !run.Context.PathExists(old.Source);
@@ -122,6 +122,7 @@ internal static class StackPaths
         };
     }
 
+    /// <summary>Records the node of each path, and warns of those that use another host's files.</summary>
     /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
     public static async Task<ImmutableArray<string>> BindAsync(
         Invocation run, StackSteps steps, Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
@@ -163,7 +164,7 @@ internal static class StackPaths
             folder => elsewhere.Exists(path => !path.Local && path.Source == Normalize(folder)));
     }
 
-    /// <summary>The bound path of this name; for a new name, a nested one, or another of the same service.</summary>
+    /// <summary>An earlier path that locates the old checkout: by name, else by nesting, else by service.</summary>
     private static BoundPathDto? RelatedTo(string name, List<ServiceSpecDto> users, List<BoundPathDto> bound)
     {
         var inFolder = bound.FindAll(path => IsInFolder(path.Name) && IsInFolder(name));
@@ -174,7 +175,7 @@ internal static class StackPaths
         static bool IsInFolder(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
     }
 
-    /// <summary>The absolute form of a name, in the checkout where another name has this source.</summary>
+    /// <summary>The source of a name, in the checkout where the other name has the other source.</summary>
     private static string Resolve(string name, string otherName, string otherSource) =>
         Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
 

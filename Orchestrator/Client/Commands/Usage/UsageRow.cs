@@ -87,7 +87,6 @@ internal sealed class UsageRows(UsageDto before, UsageDto now)
         };
     }
 
-    /// <summary>The total is unlimited if any task is.</summary>
     private static AmountsDto LimitOf(IReadOnlyList<TaskUsageDto> tasks) => new()
     {
         NanoCpus = tasks.All(task => task.Limit.NanoCpus > 0) ? tasks.Sum(task => task.Limit.NanoCpus) : 0,

@@ -14,10 +14,10 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
     /// <summary>Also moves tasks whose previous move was recently abandoned.</summary>
     public bool IncludesAbandoned { get; init; } = true;
 
-    /// <summary>The nodes that tasks may leave for a reason that depends on loads; null for all.</summary>
+    /// <summary>The nodes that tasks may leave because of measured load; null for all.</summary>
     public IReadOnlySet<NodeId>? LoadSources { get; init; }
 
-    /// <summary>How long a task must have run before it is moved off a hot node.</summary>
+    /// <summary>How long a task must have run before it is moved off a hot (overloaded) node.</summary>
     public TimeSpan MinAge { get; init; } = TimeSpan.FromMinutes(1);
 }
 
@@ -47,7 +47,6 @@ public sealed record HotNode(Node Node, double LoadPercent);
 /// </summary>
 public static class Rebalancer
 {
-    /// <summary>Whether the service has opted in to automatic rebalancing.</summary>
     public static bool IsAutomatic(Service service) => ServiceOptions.AutoRebalance.Of(service.Spec);
 
     public static bool RanksByUsage(Service service, StateSnapshot state) =>

@@ -2,13 +2,13 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The rollout of a <see cref="StackRevision"/>. The leader decides how it ends.</summary>
+/// <summary>The rollout of a <see cref="StackRevision"/>, like a Helm upgrade. The leader sets its outcome.</summary>
 [MessagePackObject]
 public sealed record Deployment
 {
     [Key(0)] public DeploymentState State { get; init; }
 
-    /// <summary>A later submission of the same objects starts again.</summary>
+    /// <summary>Reset when a client deploys the same objects again.</summary>
     [Key(1)] public DateTimeOffset StartedAt { get; init; }
 
     /// <summary>The names of the services that must become ready in their recorded versions.</summary>
@@ -17,7 +17,7 @@ public sealed record Deployment
     /// <summary>Pruned once the services are ready. The revision does not record these objects.</summary>
     [Key(3)] public ImmutableArray<PlannedRemoval> Removals { get; init; } = [];
 
-    /// <summary>The services were all ready once, even if a later submission has failed.</summary>
+    /// <summary>The services were all ready once, even if deploying the same objects again has failed.</summary>
     [Key(4)] public bool WasReady { get; init; }
 
     /// <summary>The reason for a failure.</summary>

@@ -3,11 +3,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
+/// <summary>One API request of a stack deployment, which creates, updates or removes an object.</summary>
 /// <param name="Name">the object's name, as in <see cref="ApiException.ConflictsWith"/></param>
 /// <param name="RunAsync">performs the write; called repeatedly, on different states</param>
 internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> RunAsync)
 {
-    /// <summary>The namespace in its stored form.</summary>
+    /// <summary>Empty for the default namespace.</summary>
     public string Namespace { get; init; } = "";
 
     /// <summary>One of <see cref="DeploymentPhases"/>.</summary>

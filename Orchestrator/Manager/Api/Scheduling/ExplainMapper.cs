@@ -8,6 +8,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
+/// <summary>Maps the results of <c>explain</c> to DTOs. "Next" is where the scheduler would place a task.</summary>
 internal static class ExplainMapper
 {
     private const int MaxFailing = 5;
@@ -142,7 +143,7 @@ internal static class ExplainMapper
         Filter = refusals.Filter,
         Nodes = refusals.Nodes,
         Summary = refusals.Summary,
-        Wakes = refusals.Wakes,
+        Wakes = refusals.Wakes, // the events that trigger another scheduling attempt
         Shown = [.. refusals.Shown.Select(Write)],
     };
 
@@ -164,7 +165,7 @@ internal static class ExplainMapper
     {
         Failures = score.Failures,
         UnmetWishes = score.UnmetSoftCount,
-        TasksInBranches = Wire.ListOrNull(score.TasksInBranches, tasks => tasks),
+        TasksInBranches = Wire.ListOrNull(score.TasksInBranches, tasks => tasks), // per topology domain
         TasksOfService = score.TasksOfService,
         ReservedPercent = score.ReservedPercent,
         Load = score.Load is not { } load ? null : new()

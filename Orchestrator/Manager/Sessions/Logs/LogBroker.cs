@@ -28,7 +28,6 @@ public sealed class LogBroker
     /// Returns the tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Ending the
     /// enumeration early cancels the agents' requests.
     /// </summary>
-    /// <param name="tasks">the tasks by the node they run on</param>
     public IAsyncEnumerable<LogLine> ReadAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
         LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadNodeAsync(log, options, stop), _context.Time, ct);

@@ -5,7 +5,8 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>Samples the leader's view of usage, and stores a frame for each step of the finest tier.</summary>
+/// <summary>Samples resource usage on the leader, and stores one frame (a set of data points) for each step (10 s) of
+/// the history's finest resolution (tier).</summary>
 internal sealed class RecordingLoop(
     HistoryStore history, StateStore store, Func<UsageSnapshot> usage, TimeProvider time)
 {
@@ -25,10 +26,8 @@ internal sealed class RecordingLoop(
         }
     }
 
-    /// <summary>
-    /// Samples about as often as nodes report, at an interval that divides the step. Samples are offset from the step's
-    /// boundaries, so that an imprecise timer leaves no step without a sample.
-    /// </summary>
+    /// <summary>Samples about as often as nodes report, at an interval that divides the step. The offset of 500 ms from
+    /// the step's boundaries ensures that an imprecise timer leaves no step without a sample.</summary>
     private static TimeSpan UntilNextSample(TimeSpan period, DateTimeOffset now)
     {
         var interval = period.TotalSeconds switch { < 5 => 2_000, < 10 => 5_000, _ => 10_000 };

@@ -9,8 +9,8 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
-/// Implements Docker's remote network driver API. Stateless: a container's attachment is stored in the options that
-/// the daemon gave it, and then in its interface's alias.
+/// Implements Docker's remote network driver API. The engine is dockerd, and the daemon is swarmnet's. Stateless: a
+/// container's addresses (its attachment) are in the endpoint options from the daemon, then in its interface's alias.
 /// </summary>
 internal sealed class PluginCalls(
     Connector connector, HelperFile<DnsTable> names, AttachSocketClient daemon, ContainerResolvers resolvers,
@@ -119,7 +119,7 @@ internal sealed class PluginCalls(
     {
         var attachment = Attachment.Parse(text)
             ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
-        if (!names.Current.Askers.ContainsKey(attachment.Address.ToString()))
+        if (!names.Current.Askers.ContainsKey(attachment.Address.ToString())) // the addresses of known DNS clients
             throw new PluginException(
                 $"the address {attachment.Address} no longer belongs to this container: its task has ended; swarmnet "
                 + "starts a new task if the service needs one");
@@ -158,7 +158,7 @@ internal sealed class PluginCalls(
 
         // The engine publishes ports through the network with the default route only. Without a gateway from us it
         // keeps the container's bridge for that, or adds docker_gwbridge, as it does in Swarm mode.
-        if (origin.Client is { IsGuest: true })
+        if (origin.Client is { IsGuest: true }) // a standalone container
             response["DisableGatewayService"] = origin.IsInternal;
         else if (!attachment.HasDefaultRoute)
             response["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own

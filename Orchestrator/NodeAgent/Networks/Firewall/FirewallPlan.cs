@@ -26,7 +26,7 @@ internal static partial class FirewallPlan
 
     private static readonly ImmutableArray<string> Accepts = [AcceptOutbound, AcceptInbound];
 
-    /// <summary>A misplaced rule is deleted only after its replacement is in place, so no packet is lost.</summary>
+    /// <summary>Inserts missing rules before it deletes misplaced ones, so that no packet is lost.</summary>
     /// <param name="innerPort">UDP port that receives the tunnel's decrypted packets; 0: no tunnel</param>
     internal static IEnumerable<string> Open(string[] listing, bool isIpv6, string tunnel, int innerPort)
     {
@@ -65,16 +65,17 @@ internal static partial class FirewallPlan
     };
 
     /// <summary>
-    /// An engine that does not manage ip6tables serves IPv6 ports through a proxy, behind <c>INPUT</c>. If that chain
-    /// denies by default, a published port stays closed too, until an administrator's <c>FORWARD</c> rule accepts it.
+    /// Normally accepts all overlay traffic. The exception is IPv6 that Docker does not manage while <c>INPUT</c>
+    /// denies by default. That closes Docker's IPv6 ports, which its userland proxy serves, so swarmnet's published
+    /// ports stay closed too, until an administrator's <c>FORWARD</c> rule accepts them.
     /// </summary>
     private static ImmutableArray<string> ForwardRules(string[] listing, bool isIpv6)
     {
-        if (!isIpv6 || RulesOf(listing, Forward).Contains($"-j {DockerUser}") || !DeniesByDefault(listing, Input))
+        var isDockerManaged = RulesOf(listing, Forward).Contains($"-j {DockerUser}");
+        if (!isIpv6 || isDockerManaged || !DeniesByDefault(listing, Input))
             return Filters(listing, Forward) ? Accepts : [];
-        return DeniesByDefault(listing, Forward)
-            ? [AcceptOutbound, AcceptReplies]
-            : [AcceptOutbound, AcceptReplies, DropInbound];
+        ImmutableArray<string> outboundOnly = [AcceptOutbound, AcceptReplies];
+        return DeniesByDefault(listing, Forward) ? outboundOnly : outboundOnly.Add(DropInbound);
     }
 
     /// <summary>ufw's chains exist even while it allows everything. When it denies, it sets the policy.</summary>
@@ -83,8 +84,8 @@ internal static partial class FirewallPlan
         || RulesOf(listing, chain).Any(rule => DefaultVerdict().Match(rule).Groups["deny"].Success);
 
     /// <summary>
-    /// The number of rules that must precede ours. With Docker these end with its jumps, so a service is restricted as
-    /// a container is. Without Docker they are all rules before the default verdict.
+    /// The number of rules that must precede ours: up to Docker's last jump, so that they restrict a service as they do
+    /// a container. Without Docker, all other rules before the catch-all rule.
     /// </summary>
     private static int PositionIn(string[] forward) => 1 + (forward.Contains($"-j {DockerUser}")
         ? Array.FindLastIndex(forward, rule => rule.StartsWith("-j DOCKER-", StringComparison.Ordinal))
@@ -107,7 +108,7 @@ internal static partial class FirewallPlan
         ];
     }
 
-    /// <summary>A rule without conditions that acts as the chain's policy, or the start of ufw's.</summary>
+    /// <summary>A catch-all rule: an unconditional DROP or REJECT, or the jump to ufw's "after" chains.</summary>
     [GeneratedRegex("""^(-m comment --comment ("[^"]*"|\S+) )?-[jg] (\S*(?<deny>DROP|REJECT)|ufw6?-after-)""",
         RegexOptions.IgnoreCase)]
     private static partial Regex DefaultVerdict();

@@ -20,10 +20,8 @@ internal sealed class OutputPump : IDisposable
         _thread = new Thread(Pump, 128 << 10) { IsBackground = true };
     }
 
-    /// <summary>The write end of the pipe.</summary>
+    /// <summary>The write ends of the pipes.</summary>
     internal int Stdout => _stdout[1];
-
-    /// <inheritdoc cref="Stdout"/>
     internal int Stderr => _stderr[1];
 
     /// <summary>Closes the shim's write ends, so that the pipes reach EOF when the task exits.</summary>

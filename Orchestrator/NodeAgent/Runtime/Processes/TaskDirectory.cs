@@ -56,7 +56,6 @@ internal sealed class TaskDirectory(string root, string taskId)
         System.IO.File.WriteAllBytes(MarkerFile, []);
     }
 
-    /// <summary>The directory of another task of the same daemon.</summary>
     internal static TaskDirectory SiblingOf(TaskDirectory sibling, string taskId) =>
         new(System.IO.Path.GetDirectoryName(sibling.Path) ?? "/", taskId);
 

@@ -6,8 +6,8 @@ internal sealed record ServiceMove(
     OldService Old, ServiceSpecDto Spec, CutoverRecord Record, IReadOnlyList<string> DataHosts);
 
 /// <summary>
-/// Plans the cutover of units (stacks, or services outside a stack) that move together. After an interruption, a new
-/// plan contains the remaining steps.
+/// Plans the cutover (migration) from Docker Swarm ("old") to swarmnet ("new") for units that move together. A unit is
+/// a stack, or a service outside a stack. After an interruption, a new plan contains the remaining steps.
 /// </summary>
 internal sealed class CutoverPlan
 {
@@ -43,11 +43,11 @@ internal sealed class CutoverPlan
 
     public List<ImportFinding> Findings { get; } = [];
 
-    /// <summary>An earlier command has stopped every stack, and so has accepted the warnings.</summary>
+    /// <summary>An earlier run has begun to stop every unit, so the user has already accepted the warnings.</summary>
     public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.Unit)
         .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
 
-    /// <summary>One plan for each group of linked stacks that has not moved yet.</summary>
+    /// <summary>One plan for each group of unmoved units that are linked by shared networks, names or data.</summary>
     public static IReadOnlyList<CutoverPlan> For(ImportState state, IEnumerable<string> units)
     {
         var links = UnitLinks.Of(state);
@@ -75,7 +75,7 @@ internal sealed class CutoverPlan
                 + "login and cut over with --with-registry-auth");
     }
 
-    /// <summary>The Swarm tasks that may still be running, according to newer nodes, tasks and containers.</summary>
+    /// <summary>Evidence that Swarm tasks are still running, from a fresh reading of Swarm and the engines.</summary>
     public IEnumerable<Leftover> OldLeftovers(OldSwarm old, HostContainers engines)
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();

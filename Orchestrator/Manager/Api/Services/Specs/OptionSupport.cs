@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Refuses service options that an older manager or node would ignore.</summary>
+/// <summary>Refuses service options (labels) that an older manager or node would ignore during version skew.</summary>
 internal static class OptionSupport
 {
     public static void Require(ManagerContext manager, ServiceSpec spec)
@@ -21,9 +21,10 @@ internal static class OptionSupport
         var stored = state.ServiceNamed(spec.Name)?.Spec;
         foreach (var option in OptionRules.Active(spec))
         {
-            var (ability, isHttp) = (option.RequiredNetworkAbility, GatewayRules.IsProxyOption(option.Label));
+            var ability = option.RequiredNetworkAbility; // a capability that the agents must report
+            var isHttp = GatewayRules.IsProxyOption(option.Label);
             var wasActive = stored is not null && OptionRules.Active(stored).Contains(option);
-            // A label that version 0.4 or earlier stored without knowing it must not block other changes.
+            // Version 0.4 and earlier stored unknown labels. Such a label, if unchanged, must not block other changes.
             if ((ability != AgentAbilities.None || isHttp) && wasActive
                 && option.TextIn(stored!) == option.TextIn(spec))
                 continue;
@@ -32,7 +33,7 @@ internal static class OptionSupport
             var nodes = RouteOptions.All.Contains(option)
                 ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
                 : state.Nodes.Values;
-            // Nor must a node of such a version that joined later.
+            // Only a new option is checked, so that an older node that joined later blocks no update.
             if (ability != AgentAbilities.None && !wasActive
                 && nodes.FirstOrDefault(node => Lacks(node, ability)) is { } older)
                 throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
