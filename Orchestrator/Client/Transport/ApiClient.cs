@@ -98,7 +98,6 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         throw await GuardAsync(token => OnThreadAsync(() => ErrorOf(response, token), token), timeout.Token, ct);
     }
 
-    /// <summary>Streams the response body to the target.</summary>
     public async Task DownloadAsync(string path, ApiBody body, Stream target, CancellationToken ct)
     {
         using var timeout = new Deadline(Timeout, clock, ct);

@@ -3,16 +3,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Recognizes the volumes of database replicas, which must not return to older data. Pure.</summary>
+/// <summary>Recognizes a database replica's local volume ("copy"), which must not return to older data. Pure.</summary>
 internal static class ReplicaVolumes
 {
-    /// <summary>A role probe, which finds the primary, or the backup policy indicates replication.</summary>
+    /// <summary>The backup policy dumps only one replica, or the service has a probe that finds the primary.</summary>
     public static bool IsReplicated(StateSnapshot state, Volume copy) =>
         new BackupCatalog(state).PolicyOf(copy.Namespace, copy.DisplayName) is { Settings.DumpsOneReplica: true }
         || new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
-    /// <summary>Other slots of its service have data of their own. They may be replicas or shards.</summary>
+    /// <summary>Also true if other tasks of its service merely have their own volumes: they may be shards.</summary>
     public static bool IsReplica(StateSnapshot state, Volume copy) =>
         IsReplicated(state, copy) || PeersOf(state, copy).Any();
 

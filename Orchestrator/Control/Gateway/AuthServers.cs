@@ -6,8 +6,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Resolves the forward authentication server of a protected service (site). A proxy reaches every task, and passes a
-/// denial's body to the client, so the limits of namespaces and allow-lists are enforced here. Pure.
+/// Forward authentication, as in Traefik: the gateway's proxy checks each request to a protected service (a "site")
+/// with another service, its auth server. The proxy can reach every task, and passes a denial's body to the client,
+/// so namespace isolation and <c>--allow-from</c> are enforced here, when the server's address is resolved. Pure.
 /// </summary>
 public static class AuthServers
 {
@@ -51,7 +52,7 @@ public static class AuthServers
         return null;
     }
 
-    /// <summary>Checks new addresses in other namespaces. A stack may create its own server later.</summary>
+    /// <summary>Validates only added addresses in other namespaces: a stack may create its own server later.</summary>
     public static string? Refusal(StateSnapshot state, Service desired, Service? old) =>
     (
         from address in GatewayOptions.AuthAddressesOf(desired.Spec.Labels)
@@ -69,7 +70,7 @@ public static class AuthServers
         LinksOf(state)[server].Where(link => !link.IsEarlier).Select(link => link.Site).Distinct()
             .Select(id => state.Unscoped.Service(id)!);
 
-    /// <summary>The ids of the services at both ends of each address that resolves differently.</summary>
+    /// <summary>The ids of the site and the server of each address that resolves differently after a change.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
     {
         if (!SitesIn(before).Any() && !SitesIn(after).Any())
@@ -100,7 +101,7 @@ public static class AuthServers
         .Owners(state, RouteClaims.OnForwardAuth)
         .UnionBy(RouteClaims.Owners(state, RouteClaims.OnEarlierRules), service => service.Id);
 
-    /// <summary>The addresses that <see cref="ServedSpecs"/> may retain. Tasks must not affect the cache.</summary>
+    /// <summary>Addresses of old specs, which apply during an update. Ignores tasks, as the cache must.</summary>
     private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service site) =>
         state.Claims.ContainsKey(RouteClaims.OnEarlierRules + site.Key)
             ? state.RevisionsOf(site.Id).Select(revision => revision.Spec.Labels)
@@ -130,6 +131,7 @@ public static class AuthServers
         state.In(site.Namespace).NetworksOf(site.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
-    /// <param name="IsEarlier">only an earlier spec has the address, and may still apply during an update</param>
+    /// <summary>A site's resolved reference to an auth server.</summary>
+    /// <param name="IsEarlier">only an old spec has the address; see <see cref="ServedSpecs"/></param>
     private sealed record Link(ServiceId Site, string Url, AuthServer Server, bool IsEarlier);
 }

@@ -5,7 +5,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Resolves affinities and sharing dependencies against the state and this run's placements.</summary>
+/// <summary>
+/// Resolves the placement rules that refer to other tasks: affinities, and dependencies like Docker's
+/// <c>--network container:</c> and <c>--volumes-from</c>. Includes the placements of the current scheduler pass.
+/// </summary>
 internal sealed class Colocation(StateSnapshot state, CandidateTable table)
 {
     private readonly Dictionary<string, AffinityIndex> _affinities = new(StringComparer.Ordinal);
@@ -16,7 +19,7 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
 
     public GroupDependencies DependenciesOf(SchedulingRequest request) => SharedTasks.Of(request, state, table, Placed);
 
-    /// <summary>The nodes of the other services of its database cluster, each listed once per service on it.</summary>
+    /// <summary>Nodes of the services that are other replicas of the same database, once per service.</summary>
     public IEnumerable<Candidate> NodesOfPeers(SchedulingRequest request)
     {
         if (!request.Spec.Template.HasMounts() || state.Service(request.Service) is not { } service)
@@ -26,7 +29,7 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
                 .Union(Placed.Of(peer.Id).Select(placed => table[placed.Node])));
     }
 
-    /// <summary>The services whose tasks must be on a node for the group to run there.</summary>
+    /// <summary>The services whose tasks must be on a node before the requested tasks can run there.</summary>
     public IReadOnlySet<ServiceId> NeededBy(SchedulingRequest request) => SharedTasks.WithDependencies(
         request.Dependencies, IndexOf(request).NeededBy(request), state.In(request.Spec.Namespace));
 

@@ -5,8 +5,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Evicts tasks that share the network or volumes of a task that has stopped or moved, so that their replacements
-/// follow it. The keys are the IDs of the shared tasks.
+/// A sharer is a task that uses another task's network or volumes, as with <c>--network container:</c>. When the shared
+/// task stops or moves, this evicts its sharers, so that their replacements follow it. Keys are IDs of shared tasks.
 /// </summary>
 public sealed class DependencyController : IController
 {

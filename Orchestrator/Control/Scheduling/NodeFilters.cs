@@ -8,7 +8,7 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>What a filter's result depends on.</summary>
+/// <summary>What a filter's result depends on. A run is one scheduler pass over the pending tasks.</summary>
 internal enum FilterScope
 {
     /// <summary>Independent of the node: rejects all nodes or none, and may start rejecting during a run.</summary>
@@ -27,7 +27,10 @@ internal enum FilterScope
     Slot,
 }
 
-/// <summary>One reason why a node cannot take a task.</summary>
+/// <summary>
+/// One reason why a node cannot take a task, like a filter plugin of kube-scheduler. It tests a node (candidate) for a
+/// group: the pending tasks of one service that have identical requirements.
+/// </summary>
 /// <param name="Name">identifies the filter in rejection counts</param>
 /// <param name="Passes">pure; false rejects the node</param>
 /// <param name="Explain">the rejection message for a number of nodes</param>
@@ -35,7 +38,7 @@ internal sealed record NodeFilter(
     string Name, FilterScope Scope, Func<GroupNodes, Candidate, bool> Passes,
     Func<GroupNodes, int, string> Explain)
 {
-    /// <summary>The events that trigger a retry.</summary>
+    /// <summary>The events after which a task that this filter has rejected is scheduled again.</summary>
     public required WakeEvents Wakes { get; init; }
 
     /// <summary>What a node lacks. Called only for nodes that the filter rejects.</summary>
@@ -96,7 +99,7 @@ internal static class NodeFilters
             WakeEvents.TaskEnds, RefusalDetails.Replicas),
         Filter("dependencies", FilterScope.Group, MeetsDependencies, "no task to share a network or volumes with on",
             WakeEvents.TaskPlaced | WakeEvents.TaskEnds, RefusalDetails.Dependencies),
-        Filter("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on",
+        Filter("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on", // like the kubelet's maxPods
             WakeEvents.TaskEnds | WakeEvents.NodeLabels, (_, candidate) => RefusalDetails.Slots(candidate)),
     ];
 
@@ -255,7 +258,7 @@ internal static class NodeFilters
         return ContainerUser.HasOnlyGroup(request.Spec.Template.Container.User) ? "a group without a user" : null;
     }
 
-    /// <summary>The node has the ability, or the tasks do not need it.</summary>
+    /// <summary>The node's agent reports this feature flag, or the tasks do not need it.</summary>
     private static bool Supports(AgentAbilities ability, GroupNodes group, Candidate candidate) =>
         (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;
 

@@ -10,10 +10,10 @@ namespace Orchestrator.Control.Scheduling;
 /// </summary>
 internal sealed class PressureAllowance(StateSnapshot state, CandidateTable table)
 {
-    /// <summary>A replacement may itself be replaced while it waits for a node.</summary>
+    /// <summary>How many predecessors are followed: a replacement may itself be replaced while it is pending.</summary>
     private const int MaxChain = 8;
 
-    /// <summary>The maximum number of the service's tasks, by node ID.</summary>
+    /// <summary>By node ID: the service's placed tasks, plus the replacements that only this node can run.</summary>
     private Dictionary<string, int>? _limits;
 
     public static NodeFilter Disk { get; } = new(

@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Detects update deadlocks: a new task cannot be placed because an old task of the same service still holds a port or
-/// a reservation. Simulates the scheduler with the old tasks stopped, so every placement rule is covered.
+/// a reservation. Simulates the scheduler with the old tasks stopped, so every placement rule is covered. A "leaving"
+/// task is an old task that is to be replaced; its successor is the new task in the same slot (replica).
 /// </summary>
 internal static class HeldResources
 {
@@ -55,7 +56,7 @@ internal static class HeldResources
         return fitsWithoutOldTasks ? waiting.Select(task => task.SlotKey) : [];
     }
 
-    /// <summary>The scheduler has tried the task, and found no node.</summary>
+    /// <summary>Unschedulable, in Kubernetes' terms: the scheduler has tried the task, and found no node.</summary>
     public static bool IsRefused(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 

@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Finds replacements that a node can start by itself as soon as the old task on that node has stopped; see
-/// <see cref="ServiceTask.StartsAfter"/>. Pure; one instance for each decision.
+/// Finds replacement tasks that a node may start as soon as the old task on that node has stopped, without waiting for
+/// the managers; see <see cref="ServiceTask.StartsAfter"/>. Pure; one instance for each decision.
 /// </summary>
 internal sealed class LocalHandovers(TaskPlan plan)
 {
@@ -16,7 +16,7 @@ internal sealed class LocalHandovers(TaskPlan plan)
     public static bool HasStarted(ServiceTask task) =>
         task is { StartsAfter: not null, Status.State: TaskState.Starting or TaskState.Running };
 
-    /// <returns>the only other task of the prepared task's slot, if that is stopping on the same node</returns>
+    /// <returns>for a task that is ready to start: the only other task of its slot, if that stops on its node</returns>
     public ServiceTask? PredecessorOf(ServiceTask task)
     {
         var state = plan.State;

@@ -27,7 +27,7 @@ public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateT
     public static RolloutStatus Pending { get; } = new(RolloutStage.Pending);
 }
 
-/// <summary>Decides whether the current version of a service is ready. Pure.</summary>
+/// <summary>Decides whether a service's current version is ready, like <c>kubectl rollout status</c>. Pure.</summary>
 /// <param name="since">the start of the deployment; a single earlier crash does not count</param>
 internal sealed class ServiceRollout(ReconcileContext context, Service service, DateTimeOffset since)
 {
@@ -71,7 +71,10 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
-    /// <summary>How long a task must run to count as stable. An update has applied the monitor period itself.</summary>
+    /// <summary>
+    /// How long a task must run to count as stable. The monitor period applies if it is set, or if pruning or a switch
+    /// of routes follows; but not after a rolling update, which has already waited for it.
+    /// </summary>
     private TimeSpan MinRunTime =>
         (IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null)
         && service.UpdateStatus is null && Monitor > StableTime
@@ -110,15 +113,17 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         return isComplete ? RolloutStatus.Ready : RolloutStatus.Pending;
     }
 
+    /// <summary>A migration must run to completion. Any other task may also be ready on a live node.</summary>
     private bool IsDone(ServiceTask task) => task.Status.State == TaskState.Complete
         ? Restarts.IsFinal(_state, task)
         : task.Status.IsServing && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
 
+    /// <summary>Restarted in place or replaced after a crash: during this deployment, or replaced repeatedly.</summary>
     private bool HasCrashed(ServiceTask task) => task.Status.Restarts > 0
         ? task.Meta.UpdatedAt > since
         : task.Restart is { Failures: > 0 } restart && (restart.Failures > 1 || restart.NotBefore > since);
 
-    /// <summary>When the task counts as stable. A task that restarts in place has no record of earlier runs.</summary>
+    /// <summary>When the task has outlived its crashed predecessors. Restarts in place record no run times.</summary>
     private DateTimeOffset ProvenAt(ServiceTask task)
     {
         if (task.Status.Restarts > 0)

@@ -7,8 +7,9 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// The part of <see cref="InUse"/> that decides which copies must not be deleted. A copy is a volume on one node. It is
-/// bound if all tasks use it, and stale if it was replaced. A hold reserves it for a backup, restore or move. Pure.
+/// Decides which volumes are in use, and so must not be deleted. A copy is a local volume on one node, with one row in
+/// the state. It is bound if all tasks use it, stale if it was replaced, and held during a backup, restore or move.
+/// A slot is a replica's number. Pure; a part of <see cref="InUse"/>.
 /// </summary>
 public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
@@ -16,6 +17,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
 
     private VolumeUsers Users => field ??= new(state);
 
+    /// <summary>The services that mount each volume name, with templates expanded for each slot.</summary>
     private ILookup<string, Service> ByName => field ??= (
         from use in specs
         where use.Spec.Template.HasMounts()
@@ -73,7 +75,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     }
 
     /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
-    /// <param name="isUnknown">a cluster created the copy, but this state does not know its role</param>
+    /// <param name="isUnknown">the copy may be newer than the state knows, as after a cluster restore</param>
     private string? RefusalForInactive(string name, bool isUnknown)
     {
         var mayBeNewest = isUnknown
@@ -108,7 +110,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
                 && task.Desired <= TaskState.Complete));
     }
 
-    /// <summary>Volume names with a node template have no rows, but are stable on that node.</summary>
+    /// <summary>Like <see cref="ByName"/>, for names that depend on the node. The state has no rows for them.</summary>
     private ILookup<string, Service> ByNameOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
         from use in specs
         from mount in SpecReferences.VolumesOf(use.Spec)

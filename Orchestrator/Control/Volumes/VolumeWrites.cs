@@ -6,8 +6,8 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per decision. A copy is a
-/// volume's record for one node. A bound copy is the one that all tasks use; a stale copy was replaced, but keeps its
-/// data. A hold reserves a copy for a move, a backup or a restore.
+/// local volume on one node. A bound copy pins all tasks to its node, like a local PersistentVolume; a stale copy was
+/// replaced, but keeps its data. A hold locks a copy for a move, backup or restore; an incomplete copy is half filled.
 /// </summary>
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
@@ -42,7 +42,8 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             else // version 0.2 or earlier
                 throw StorageException.Conflict($"volume {_plainName} is on node {copy.Hostname}, which cannot "
                     + "remove volumes: it needs this version of swarmnet");
-        // After a cluster restore, the state may have only stale copies of a name that a service needs.
+        // Tombstones extend the removal to copies that are unknown after a cluster restore. None are added while a
+        // service needs the name, because the restored state may know only its stale copies.
         var isWholeName = node is null && !onlyStale && incomplete is null
             && !needs.ServicesOf(copies[0] with { IsStale = false, IsPerNode = false, Removal = "" }).Any();
         var conditions = isWholeName ? Tombstones.Add(state, _draft, name, requestId, now) : [];
@@ -78,6 +79,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 + "create it there with docker volume create" + (name == _plainName ? "" : $" {name}")
                 + ", and copy the data into it first");
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        // A bound target takes over all replicas' slots. Otherwise it gets only those of the copies that it replaces.
         var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
         IEnumerable<Volume> superseded = [];
         if (isBound)
@@ -119,7 +121,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         return node.Description.Volumes?.Find(engineName)?.CopyOf == name ? row with { EngineName = engineName } : row;
     }
 
-    /// <summary>If some copies are unavailable, the healthy ones of other replicas stay.</summary>
+    /// <summary>All active copies. If some are unavailable, only those and unused ones: healthy data stays.</summary>
     private Volume[] CopiesToReplace()
     {
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();

@@ -2,10 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>
-/// Creates the daemon's metrics. Recording takes no lock and allocates nothing, so it is safe on hot paths.
-/// The names are user-visible.
-/// </summary>
+/// <summary>Creates the daemon's metrics; their names are user-visible. Recording never locks or allocates.</summary>
 /// <remarks>
 /// Values that the state already has are read on demand instead of counted. Counters have no labels, and histograms at
 /// most one of low cardinality, because a series lives until the daemon exits. Each module declares all its

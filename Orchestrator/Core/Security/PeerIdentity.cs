@@ -8,10 +8,8 @@ public sealed record PeerIdentity(NodeId NodeId, NodeRole Role, ClusterId Cluste
 {
     public bool IsManager => Role == NodeRole.Manager;
 
-    /// <summary>
-    /// The node at the other end of a connection whose handshake <see cref="TlsPolicy"/> has accepted;
-    /// null if the peer presented no certificate (a joining host).
-    /// </summary>
+    /// <summary>The node at the other end of a connection that <see cref="TlsPolicy"/> has accepted.</summary>
+    /// <returns>null if the peer presented no certificate (a joining host)</returns>
     public static PeerIdentity? Of(X509Certificate2? certificate) =>
         certificate is null ? null : CertificateNames.Parse(certificate.SubjectName);
 }

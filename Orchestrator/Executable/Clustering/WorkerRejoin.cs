@@ -9,9 +9,7 @@ using Orchestrator.NodeAgent.Clustering;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>
-/// The host's side of <see cref="Rejoining"/>, for a worker whose certificate has expired or whose managers have moved.
-/// </summary>
+/// <summary>A worker's side of <see cref="Rejoining"/>, after its certificate expired or its managers moved.</summary>
 internal sealed class WorkerRejoin(HostContext context, ILogger logger)
 {
     private readonly string _formerPath = Path.Combine(context.Options.DataDirectory, "expired-identity");

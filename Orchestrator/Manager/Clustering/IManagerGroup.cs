@@ -25,10 +25,8 @@ public sealed record GroupStatus
 
     internal int ReachableVoters => Members.Count(member => member is { Votes: true, IsReachable: true });
 
-    /// <summary>
-    /// The node's member; null if the node is not a manager. A manager that lost its data rejoins as a second member;
-    /// the reachable one is returned.
-    /// </summary>
+    /// <summary>A manager that lost its data rejoins as a second member; the reachable one is returned.</summary>
+    /// <returns>null if the node is not a manager</returns>
     internal GroupMember? MemberOf(NodeId node) =>
         Members.Where(member => member.Node == node).MaxBy(member => member.IsReachable);
 

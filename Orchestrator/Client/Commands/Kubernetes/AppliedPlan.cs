@@ -4,7 +4,7 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>The translation of a namespace's applied Kubernetes objects into a stack. Pure.</summary>
+/// <summary>Translates a namespace's Kubernetes objects, both stored and newly applied, into a stack. Pure.</summary>
 /// <param name="Invalid">by origin (<c>Kind/name</c>), the first error of each stored object that was left out</param>
 internal sealed record AppliedPlan(
     StackPlan Stack, QuotaDto? Quota, ImmutableDictionary<string, ComposeProblem> Invalid)

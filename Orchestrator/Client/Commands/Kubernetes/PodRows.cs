@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Tasks as pods. Pure.</summary>
+/// <summary>Shows tasks as <c>kubectl get pods</c> shows pods. A slot is a replica's number. Pure.</summary>
 internal static class PodRows
 {
     public static bool IsActive(TaskDto task) =>

@@ -49,7 +49,6 @@ internal sealed class ServiceSelection
 
     public IReadOnlyDictionary<string, Section> Enabled => _enabled;
 
-    /// <summary>The services whose profiles are not enabled.</summary>
     public IReadOnlyDictionary<string, Section> Disabled => _disabled;
 
     /// <summary>Also true for a service whose profile is not enabled.</summary>

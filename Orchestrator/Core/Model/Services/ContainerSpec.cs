@@ -69,7 +69,6 @@ public sealed record ContainerSpec
 
     [Key(27)] public SecurityProfiles? Profiles { get; init; }
 
-    /// <summary>Whether the container references secrets or configs.</summary>
     public bool UsesFiles => !Secrets.IsEmpty || !Configs.IsEmpty;
 }
 

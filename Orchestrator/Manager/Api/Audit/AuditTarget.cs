@@ -4,12 +4,12 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Audit;
 
-/// <summary>A write that a request has stored together with others.</summary>
+/// <summary>One of several writes that a single request has committed.</summary>
 /// <param name="Request">the method and path that would make this write alone</param>
 internal sealed record AuditPart(Permission Permission, string Namespace, string Name, string Request);
 
-/// <summary>A request feature: the object that the request acts on, by name, since paths often hold ids.</summary>
-/// <param name="record">writes the request's entry</param>
+/// <summary>Collects a request's audit log entry: the outcome, and the target's name, as paths hold ids.</summary>
+/// <param name="record">writes the entry</param>
 internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> record)
 {
     private int _isComplete;
@@ -17,7 +17,7 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
     /// <summary>Set by a handler whose target follows neither from its changes nor from its request.</summary>
     public string? Name { get; set; }
 
-    /// <summary>The objects of the request's transaction.</summary>
+    /// <summary>The names of the objects that the request's transaction changes.</summary>
     public string? Changed { get; private set; }
 
     /// <summary>The name in the request's body.</summary>

@@ -36,7 +36,7 @@ internal static class WatchMapper
             .Concat(Found(keys, Table.Tasks, before.Tasks.GetValueOrDefault).Select(task => task.ServiceId))
             .Concat(changed.SelectMany(node => state.TasksOn(node.Id).Values).Select(task => task.ServiceId))
             .Distinct().Select(state.Service).OfType<Service>().ToArray();
-        // Another task's promotion, or the loss of its node, ends a task's role without changing the task.
+        // A task ceases to be a database's primary without changing, if another is promoted or its node is lost.
         var primaries = services.Where(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null)
             .SelectMany(service => state.TasksOf(service.Id).Values).Where(task => task.Status.IsPrimary);
         return new WatchDto
@@ -66,7 +66,7 @@ internal static class WatchMapper
         _ => null,
     };
 
-    /// <summary>Kinds that are too large or too rarely needed to send in full to every watcher.</summary>
+    /// <summary>Kinds that a message only names as changed: they are too large or rarely needed to send.</summary>
     private static string? ListOf(Table table) => table switch
     {
         Table.Networks => "network",

@@ -3,7 +3,7 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Api.Plugins;
 
-/// <summary>Joins a plugin's record with the nodes' reports. Pure.</summary>
+/// <summary>Builds a plugin's DTO from its stored settings and the status that each node reports. Pure.</summary>
 internal static class PluginMapper
 {
     public const string Refuse = "refuse";

@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Quotas;
 
-/// <summary>Checks a transaction against its namespace's quota, and makes it depend on that namespace. Pure.</summary>
+/// <summary>Like Kubernetes' ResourceQuota admission. The commit conflicts if the namespace changes. Pure.</summary>
 internal static class QuotaAdmission
 {
     private const decimal Nano = 1_000_000_000;
@@ -49,7 +49,7 @@ internal static class QuotaAdmission
         return changes.Add(Change.Update(stored));
     }
 
-    /// <param name="baseline">its containers without a limit are exempt; null if the service is new or grows</param>
+    /// <param name="baseline">the old spec, whose missing limits are tolerated; null if new or scaled up</param>
     private static void RequireLimit(
         string ns, ServiceSpec spec, ServiceSpec? baseline, Func<ServiceSpec, long> limit, string resource,
         string flag, string key)
@@ -68,7 +68,7 @@ internal static class QuotaAdmission
                 ErrorCodes.QuotaExceeded);
     }
 
-    /// <summary>Only one run is charged, because the leader starts runs without the API.</summary>
+    /// <summary>A scheduled job's runs may overlap. The quota counts only one, as runs bypass the API.</summary>
     private static bool Overlaps(ServiceSpec spec) =>
         ServiceOptions.Schedule.Of(spec).Length > 0 && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
 

@@ -4,10 +4,10 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>The sockets that the helper serves.</summary>
+/// <summary>The DNS and Docker plugin sockets of the network helper, a process that outlives the daemon.</summary>
 internal static class HelperSockets
 {
-    /// <summary>The DNS address in the router, whose rules redirect the tasks' queries here.</summary>
+    /// <summary>In the router, the node's network namespace for overlay traffic. Tasks' queries go here.</summary>
     internal static readonly IPEndPoint DnsAddress = new(new IPAddress([169, 254, 77, 53]), 53);
 
     private const int SocketLevel = 1;

@@ -2,9 +2,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Translates the packet marks of <see cref="RouterRules"/> into the MAC addresses of frames for other routers.
-/// </summary>
+/// <summary>Sets the MAC addresses of VXLAN frames from the packet marks of <see cref="RouterRules"/>.</summary>
 /// <remarks>
 /// The egress hook of nftables cannot do this: it needs Linux 5.16, and is skipped for packets that have passed a
 /// bandwidth limit. So tc redirects marked frames to the device's ingress hook, which rewrites and resends them.
@@ -50,7 +48,7 @@ internal static class FrameAddresses
     private const string HasMark = "2,32 0 0 4294963220,22 0 0 0";
 
     /// <summary>Idempotent, and loses no frame.</summary>
-    /// <param name="router">path of the router's network namespace</param>
+    /// <param name="router">path of the node's network namespace for overlay traffic</param>
     internal static async Task InstallAsync(NetworkPrograms programs, string router, CancellationToken ct)
     {
         await programs.RunAsync(router, ["nft", "-f", "-"], Rules, ct);

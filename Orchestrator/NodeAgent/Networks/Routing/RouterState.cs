@@ -7,7 +7,10 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The desired kernel state of the router namespace, as text. Equal text needs no change.</summary>
+/// <summary>
+/// The desired nftables rules and routes of the router: the node's network namespace that connects its tasks to the
+/// VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. Held as text, to detect changes.
+/// </summary>
 /// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
 /// <param name="Elements">the elements of <see cref="RouterRules.Sets"/></param>
 /// <param name="Routes">for <c>ip -batch</c>: routes, neighbours, gateways</param>
@@ -43,10 +46,11 @@ internal sealed record RouterState(
         foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
             state.AddPrimary(route);
         state.AddSynDrops(view);
-        if (!view.Names.IsEmpty) // service names, which are like Kubernetes Services
+        if (!view.Names.IsEmpty) // service names are like Kubernetes Services
             state.AddNames(view, local, mesh ?? MeshRedirect.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port, view);
+        // Other nodes may still send clients of published ports to a former task: redirect them to a local one.
         foreach (var former in FormerIngressIps(view).ToLookup(entry => entry.Value, entry => entry.Key))
             if (view.Services.GetValueOrDefault(former.Key.Value) is { } owner && CanRedirect(owner))
                 state.AddRedirects(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
@@ -132,7 +136,7 @@ internal sealed record RouterState(
         Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
     {
         var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
-        var backends = starting is null ? serving : serving.DefaultIfEmpty(starting);
+        var backends = starting is null ? serving : serving.DefaultIfEmpty(starting); // only while none is ready
         foreach (var endpoint in service.Endpoints.Where(endpoint => local.ContainsKey(endpoint.Network)))
             AddVirtual(service, endpoint, backends, view.Self, mesh);
         foreach (var port in service.Ports.Where(port => port.Published > 0))
@@ -148,16 +152,16 @@ internal sealed record RouterState(
             {
                 var family = Family(address);
                 var chain = VirtualChain(address);
-                var own = targets.Where(target => Family(target) == family).Select(target => $"{target}").ToArray();
-                var diverted = string.Concat((service.Http?.MeshPorts ?? [])
+                var backends = targets.Where(ip => Family(ip) == family).Select(ip => $"{ip}").ToArray();
+                var meshRules = string.Concat((service.Http?.MeshPorts ?? [])
                     .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
                     .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasSocketMatch)));
-                if (own.Length == 0)
-                    Chains[chain] = diverted;
+                if (backends.Length == 0)
+                    Chains[chain] = meshRules;
                 else
-                    Chains[chain] = diverted + Dnat("", Protocol(address), service.BySource
-                        ? Balancing.BySource(own, Protocol(address))
-                        : Balancing.RoundRobin(own, $"{self} {chain}"));
+                    Chains[chain] = meshRules + Dnat("", Protocol(address), service.BySource
+                        ? Balancing.BySource(backends, Protocol(address))
+                        : Balancing.RoundRobin(backends, $"{self} {chain}"));
                 Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
             }
     }
@@ -223,19 +227,16 @@ internal sealed record RouterState(
             select new IPEndPoint(address, (int)target)).ToArray();
         foreach (var family in new[] { 4, 6 })
         {
-            var own = targets.Where(target => Family(target.Address) == family)
+            var backends = targets.Where(target => Family(target.Address) == family)
                 .Select(target => $"{target.Address} . {target.Port}").ToArray();
-            if (own.Length > 0)
-                rules.Add(Translation(own, family, protocol, service.BySource, $"{self} {chain} {family}"));
+            if (backends.Length > 0)
+                rules.Add(Translation(backends, family, protocol, service.BySource, $"{self} {chain} {family}"));
         }
         Chains[chain] = string.Join('\n', rules);
         Elements.Add(new RuleElement("inet sn pub", $"{protocol} . {port.Published}", $"goto {chain}"));
     }
 
-    /// <summary>
-    /// The addresses at which local tasks received published ports but accept no new connections, each with the
-    /// service that had it last.
-    /// </summary>
+    /// <summary>Addresses of removed or unready local tasks for published ports, each with its last service.</summary>
     private static Dictionary<IPAddress, ServiceId> FormerIngressIps(NetworkView view)
     {
         var former = new Dictionary<IPAddress, ServiceId>();
@@ -251,7 +252,7 @@ internal sealed record RouterState(
         return former;
     }
 
-    /// <summary>False if a port is bound to one slot, whose clients no other task may get.</summary>
+    /// <summary>False if a published port belongs to one replica, whose clients no other task may get.</summary>
     private static bool CanRedirect(RoutedService service) =>
         service.Ports.Any(port => port.Published > 0) && !service.Ports.Any(port => SlotTargets.IsSlotPort(port.Name));
 
@@ -281,10 +282,10 @@ internal sealed record RouterState(
         }
     }
 
-    private static string Translation(string[] targets, int family, string protocol, bool bySource, string node)
+    private static string Translation(string[] targets, int family, string protocol, bool bySource, string seed)
     {
         var ip = family == 4 ? "ip" : "ip6";
-        var to = bySource ? Balancing.BySource(targets, ip) : Balancing.RoundRobin(targets, node);
+        var to = bySource ? Balancing.BySource(targets, ip) : Balancing.RoundRobin(targets, seed);
         if (targets.Length == 1)
             to = Balancing.OnlyEndpoint(to);
         return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);

@@ -3,10 +3,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Whether a Docker engine is usable, with a reason for the user.</summary>
 public readonly record struct DockerProbe(bool Usable, string Reason)
 {
-    /// <summary>
-    /// Long, because the result permanently selects the host's runtime, and an engine that has just started first
-    /// queries the versions of its components.
-    /// </summary>
+    /// <summary>Long: the result selects the runtime for good, and a starting engine queries its components.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
 
     /// <param name="endpoint"><c>unix:///path</c></param>

@@ -2,12 +2,10 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Chooses the network namespace of a process task.</summary>
+/// <summary>Chooses a process task's network namespace: the host's, its own, or another task's (the owner's).</summary>
 internal sealed class SandboxPlanner(ProcessObserver states)
 {
-    /// <exception cref="RuntimeException">
-    /// Rejected: unsupported on this host; Pending: the task that owns the shared network does not exist yet
-    /// </exception>
+    /// <exception cref="RuntimeException">Rejected: unsupported here; Pending: the owner does not exist yet</exception>
     internal SandboxPlan Plan(RuntimeTask task)
     {
         var shared = task.Shared.FirstOrDefault(source => source.Dependency.Network);

@@ -4,10 +4,10 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>The user of a task, which its plan records as the last <c>setpriv</c> call before the program.</summary>
+/// <summary>The Unix user of a process task, set by a <c>setpriv</c> wrapper in the task's command line.</summary>
 internal static class TaskAccount
 {
-    /// <summary>The program, three options and <c>--</c>.</summary>
+    /// <summary><c>setpriv</c>, its options for the user, group and supplementary groups, and <c>--</c>.</summary>
     private const int SwitchArgCount = 5;
 
     /// <returns>null if the task runs as the daemon's user</returns>

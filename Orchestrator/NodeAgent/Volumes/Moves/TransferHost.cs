@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>The node's services for both ends of a volume transfer.</summary>
+/// <summary>What the sender and the receiver of a volume transfer need from their node.</summary>
 /// <param name="ScratchDirectory">for the sender's index</param>
 internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, string ScratchDirectory)
 {

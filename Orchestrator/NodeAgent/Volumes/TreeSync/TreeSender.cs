@@ -8,14 +8,14 @@ internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
     /// <summary>Nothing writes to the tree. The receiver verifies its copy, and no pass follows.</summary>
     public bool IsFinal { get; init; }
 
-    /// <summary>A stamp younger than this may survive a further change, because timestamps are coarse.</summary>
+    /// <summary>A file changed more recently may change again with the same timestamps, which are coarse.</summary>
     public TimeSpan MinStampAge { get; init; } = TimeSpan.FromSeconds(2);
 }
 
 /// <summary>
-/// One pass over a tree that may be changing. It merges a sorted walk with the index of what the receiver has, writes
-/// the instructions that make the two equal, and writes the receiver's new index. A file is skipped if its stamp
-/// (inode, size, mtime and ctime) is unchanged. Synchronous.
+/// One rsync-like pass over a directory tree that may be changing. It merges a sorted walk with <c>old</c>, the index
+/// of what the receiver has, writes the instructions that make the two equal to <c>output</c>, and the new index to
+/// <c>index</c>. A file is skipped if its stamp (inode, size, mtime and ctime) is unchanged. Synchronous.
 /// </summary>
 internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter output, TreePass pass) : IDisposable
 {
@@ -103,6 +103,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             return;
         }
         var isReliable = IsStampReliable(status, kind, cutoff);
+        // An unreliable stamp is not recorded, so the next pass reads the file again.
         TreeIndex.Write(index, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
         if (kind == TreeEntryKind.File)
             SendFile(file, status, isKnown, isReliable);
