@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>A snapshot of a stack's service, with its progress and verdict.</summary>
+/// <summary>A snapshot of a stack's service, with its rollout's progress and state (the verdict).</summary>
 internal sealed record ObservedService(Observation State, ServiceProgress Progress, Verdict Verdict)
 {
     public bool IsConverged => Verdict.Kind == VerdictKind.Converged;

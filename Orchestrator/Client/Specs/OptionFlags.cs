@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>The flags of <see cref="ServiceOptions"/>. <see cref="ListFlags"/> has the editable lists.</summary>
+/// <summary>Flags that set <see cref="ServiceOptions"/> labels, except those in <see cref="ListFlags"/>.</summary>
 internal static class OptionFlags
 {
     private static IEnumerable<ServiceOption> Declared =>
@@ -56,7 +56,7 @@ internal static class OptionFlags
         };
     }
 
-    /// <summary>Derived from the declaration, so that a new option needs no entry here.</summary>
+    /// <summary>The help section, mostly by the flag's first word, so that a new option needs no entry here.</summary>
     public static FlagSection SectionOf(ServiceOption option) => option.Flag[2..].Split('-')[0] switch
     {
         _ when option.JobsOnly => FlagSection.Jobs,
@@ -80,7 +80,7 @@ internal static class OptionFlags
         _ => run.Read(flag, run.Text(flag)!, type.Normalize),
     };
 
-    /// <summary>A new target replaces the previous one. An empty target removes the whole probe.</summary>
+    /// <summary>A probe has one handler (target), such as HTTP. An empty value removes the whole probe.</summary>
     private static void RemoveReplacedProbe(Invocation run, ProbeOptions probe, ServiceSpecDto spec)
     {
         var given = probe.Targets.Select(target => target.Flag).Where(run.Has).ToArray();

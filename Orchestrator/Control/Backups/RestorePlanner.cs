@@ -13,9 +13,9 @@ public sealed record RestoreOptions(
     Action<int, string> RequireFormat);
 
 /// <summary>
-/// Decides how and on which node a volume is restored. Without a command, the run restores files. With one, it loads
-/// a dump in a temporary (scratch) service, into a new copy of the volume, or in the running task. Siblings are
-/// volumes that the same tasks write to. A replica here belongs to software that replicates its own data. Pure.
+/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. That
+/// runs in a temporary (scratch) service, on a new copy of the volume (its instance on one node), or in the running
+/// task. A slot template, such as <c>db-{{.Task.Slot}}</c>, names the volumes of a database's replicas. Pure.
 /// </summary>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
 {
@@ -43,14 +43,14 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     public string PolicyVolume(string source) =>
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
-    /// <returns>the source's task that a scratch service copies, if no service uses the target; else null</returns>
+    /// <returns>the source's task, as the scratch service's template, if no service uses the target; or null</returns>
     public ServiceTask? ScratchModel(string source) => state.Format >= Formats.Version05
         && source != name && !BackupPolicy.IsTemplate(name)
         && !new VolumeSiblings(state, ns).ServicesOf(name).Any()
             ? ScratchServices.SourceTaskOf(state, ns, source)
             : null;
 
-    /// <summary>Records the siblings that the caller may not restore. The snapshot decides which are needed.</summary>
+    /// <summary>Records the tasks' other volumes that the caller may not restore. A snapshot may need them.</summary>
     public BackupRun WithSiblingLimits(BackupRun run, Func<string, bool> isForbidden)
     {
         if (state.Format < Formats.DataSafety)
@@ -59,7 +59,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run with { IsAlone = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
     }
 
-    /// <summary>The command keeps its author's access, so that it gains nothing from the caller's.</summary>
+    /// <summary>Uses the backup policy's restore command, with its author's permissions and not the caller's.</summary>
     public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? scratchModel)
     {
         var policy = scratchModel is null ? null : _catalog.PolicyOf(ns, run.Source);
@@ -87,7 +87,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     public BackupRun Place(BackupRun run) =>
         IntoReplicas(run) ?? (run.Settings.Command.IsEmpty ? run with { NodeId = Target().Id } : PlaceDump(run));
 
-    /// <summary>Restores a dump into all replicas. Each has its own volume, and a slot template names them.</summary>
+    /// <summary>Restores a dump through one replica, which passes it on to the others.</summary>
     /// <returns>the run of the slot template; null if the request is for one volume</returns>
     private BackupRun? IntoReplicas(BackupRun run)
     {
@@ -115,6 +115,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             Replica = new() { Volume = namesReplica ? name : "" },
             NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
         };
+        // Only validates: a replica must be available, be the named one, and have a task that can run the command.
         var assigned = new ReplicaRun(state, run).Assign();
         var copy = new ReplicaRun(state, assigned).RequireCopy();
         if (namesReplica && copy.DisplayName != name)
@@ -130,8 +131,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
 
     /// <summary>
-    /// A lost copy, or one without a ready task if a node is named, is replaced by an empty one. Otherwise the dump is
-    /// loaded into a duplicate, so that a failure can be undone, or as the last resort in the running task.
+    /// If the volume is lost, or a node is named and no task is ready, the dump goes into an empty copy. Otherwise it
+    /// goes into a duplicate, so that a failure can be undone, or as the last resort into the running task.
     /// </summary>
     private BackupRun PlaceDump(BackupRun run)
     {

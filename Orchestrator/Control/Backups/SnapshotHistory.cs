@@ -6,9 +6,9 @@ namespace Orchestrator.Control.Backups;
 public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
 /// <summary>
-/// Classifies the snapshots of volumes that were saved together. A set is the snapshots of one stop of the tasks, and
-/// a partner is another volume in it. A volume is replaced when it gets a new data identity (lineage), as after a
-/// reset. Restore and retention share this definition of a good snapshot. Pure.
+/// Decides which restic snapshots are good, for both restore and retention. Volumes that are backed up during one stop
+/// of their tasks are partners, and their snapshots form a set: a consistency group. A volume counts as replaced when
+/// its data starts over, as after a reset; see <see cref="VolumeLineage"/>. Pure.
 /// </summary>
 public sealed class SnapshotHistory
 {
@@ -73,7 +73,7 @@ public sealed class SnapshotHistory
             : null;
     }
 
-    /// <summary>The set is complete but flawed: only a user knows whether it supersedes the earlier data.</summary>
+    /// <summary>The set is complete, but a volume was replaced or emptied: only a user knows if on purpose.</summary>
     public bool IsSuspect(string volume, ResticSnapshot snapshot)
     {
         if (_failed.Contains(snapshot.Id) || SnapshotNames.IsUndo(snapshot))
@@ -89,7 +89,7 @@ public sealed class SnapshotHistory
             (name == volume ? snapshot : Match(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
     ];
 
-    /// <returns>the newest good snapshot, preferably of this cluster or its original; null if there is none</returns>
+    /// <returns>the newest good snapshot, preferably of this cluster or one it was restored from; else null</returns>
     public ResticSnapshot? DefaultOf(string volume) =>
         SnapshotsOf(volume).OrderBy(Owners.RankOf).LastOrDefault(snapshot => DefectOf(volume, snapshot) is null);
 }

@@ -4,8 +4,8 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Control.Images;
 
 /// <summary>
-/// No service needs a pushed image between its push and its first deployment, and no registry can replace it. A prune
-/// therefore lets the deployments in progress store their services first, and keeps what arrives meanwhile. Pure.
+/// An image that was pushed straight to the nodes looks unused until its first deployment, and no registry has it. So
+/// <c>image prune</c> first waits for deployments in progress to store their services, and keeps new arrivals. Pure.
 /// </summary>
 public static class PruneDelay
 {

@@ -19,7 +19,8 @@ public static class NetworkGrowth
         ImmutableArray<Change> changes =
         [
             .. from network in nearlyFull
-               let subnet = free.Take(31 - (int)UInt128.Log2(AddressSpace.Of(network).Count))
+               let prefixLength = 31 - (int)UInt128.Log2(AddressSpace.Of(network).Count) // 254 addresses give /24
+               let subnet = free.Take(prefixLength)
                where subnet is not null
                select Change.Update(network with { ExtraSubnets = network.ExtraSubnets.Add($"{subnet}") }),
         ];
@@ -38,7 +39,7 @@ public static class NetworkGrowth
             : "upgrade swarmnet on every node, so that the network can grow";
     }
 
-    /// <summary>The number of IPv4 addresses that services, tasks and containers have on the network.</summary>
+    /// <summary>Counts the IPv4 addresses in use. Each has a key with dots in the store's unique index.</summary>
     public static int UsedOn(StateSnapshot state, SwarmNetwork network)
     {
         var prefix = Claim.OnNetwork(network.Id);
@@ -48,6 +49,7 @@ public static class NetworkGrowth
     /// <summary>Version 0.2 would send the traffic for an extra subnet out of the cluster.</summary>
     public static bool IsTooOld(Node node) => node.Description is { Networking.SupportsExtraSubnets: false };
 
+    /// <summary>The subnet was allocated from the cluster's address pools, not given with <c>--subnet</c>.</summary>
     private static bool IsAutomatic(SwarmNetwork network) =>
         network.Subnet.Length > 0 && network.Spec.Pools.All(pool => pool.Subnet != network.Subnet);
 

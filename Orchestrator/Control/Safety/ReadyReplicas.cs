@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Counts a service's slots that have a ready task. A hold is a backup, restore or move of a volume.</summary>
+/// <summary>Counts a service's replicas (slots) that have a ready task, for its disruption budget.</summary>
 internal sealed class ReadyReplicas
 {
     private readonly Dictionary<TaskSlot, List<ServiceTask>> _ready = [];
@@ -31,6 +31,7 @@ internal sealed class ReadyReplicas
 
     public int Unavailable => Expected - _ready.Count;
 
+    /// <summary>A replica is unavailable because of a backup, restore or move of its volume.</summary>
     public bool IsInterruptedByHold { get; }
 
     public IEnumerable<ServiceTask> Tasks => _ready.Values.SelectMany(slot => slot);
@@ -49,7 +50,7 @@ internal sealed class ReadyReplicas
             _ready.Remove(task.SlotKey);
     }
 
-    /// <summary>A global task (it has a pinned node) on an excluded node is unavailable until it has ended.</summary>
+    /// <summary>A global task that an update or constraint evicts counts as unavailable until it has ended.</summary>
     private static bool IsBeingExcluded(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
         && RollingUpdate.IsStopping(state, task);

@@ -6,8 +6,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// The one way to stop, evict or suspend a task. A permit exists only if the <see cref="StopRules"/> of its cause allow
-/// the stop now. Pure: the methods return the changed task, which the caller proposes.
+/// The one way to stop, evict or suspend a task. Like Kubernetes' Eviction API, it enforces disruption budgets, by the
+/// <see cref="StopRules"/> of the cause. Pure: the methods return the changed task, which the caller proposes to Raft.
 /// </summary>
 public sealed class StopPermit
 {
@@ -17,7 +17,7 @@ public sealed class StopPermit
     private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
         (_storedCause, _now) = (state.Format >= Formats.Version05 ? cause : StopCause.Unknown, now);
 
-    /// <summary>Counts the tasks as stopped. Also propose <see cref="AvailabilityGate.Conditions"/>.</summary>
+    /// <summary>Charges the budgets. Propose <see cref="AvailabilityGate.Conditions"/> with the stops.</summary>
     /// <param name="waiting">why the tasks may not stop now; null if a permit is returned</param>
     public static StopPermit? Request(
         AvailabilityGate gate, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
@@ -46,6 +46,7 @@ public sealed class StopPermit
         Eviction = new Eviction { Reason = reason, At = _now, Preemptor = preemptor, StoredCause = _storedCause },
     };
 
+    /// <summary>Stops only the task's containers, during a backup, restore or move of its volumes.</summary>
     public ServiceTask Suspend(ServiceTask task, Suspension suspension) =>
         task with { Meta = task.Meta.Touched(_now), Suspension = suspension };
 

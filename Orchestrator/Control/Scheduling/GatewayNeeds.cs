@@ -4,13 +4,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Keeps tasks off nodes of version 0.2 or earlier, which have no HTTP proxy. Pure.</summary>
+/// <summary>
+/// Keeps tasks that need the HTTP proxy (gateway) off nodes of version 0.2 or earlier, which have none. Such a node
+/// would not drain a task's requests before stopping it, and its tasks' calls would bypass the service mesh. Pure.
+/// </summary>
 internal static class GatewayNeeds
 {
-    /// <summary>
-    /// Such a node would not wait for a task's requests before stopping it, and calls from its tasks would bypass the
-    /// mesh.
-    /// </summary>
     /// <param name="current">the service's current spec</param>
     /// <param name="networks">the task's networks</param>
     public static AgentAbilities Of(StateSnapshot state, ServiceSpec current, ImmutableArray<SwarmNetwork> networks)

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A node's rank for all groups of a pool. Compared field by field; lower is better.</summary>
+/// <summary>A node's score for all task groups that share a cached ranking (pool). Lower fields are better.</summary>
 /// <param name="Unmet">the number of violated soft constraints</param>
 /// <param name="Share">
 /// millionths of CPU and memory reserved after placement, summed over the requested resources; negative for binpack;
@@ -34,10 +34,8 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
     }
 
     /// <summary>As in classic Swarm, only requested resources count. Without any, the task count decides.</summary>
-    private static long ShareAfter(SchedulingRequest request, Candidate candidate)
-    {
-        return request.ReservesNothing ? 0 : CpuAfter(request, candidate) + MemoryAfter(request, candidate);
-    }
+    private static long ShareAfter(SchedulingRequest request, Candidate candidate) =>
+        request.ReservesNothing ? 0 : CpuAfter(request, candidate) + MemoryAfter(request, candidate);
 
     /// <summary>Millionths reserved after placement; 0 if the resource is not requested.</summary>
     public static long CpuAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
@@ -51,7 +49,7 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
         wanted == 0 || capacity <= 0 ? 0 : (long)(Scale * (used + wanted) / capacity);
 }
 
-/// <summary>A node's rank for the next task of one group.</summary>
+/// <summary>A node's rank for the next task of one group: a batch of identical pending tasks.</summary>
 /// <param name="Failures">the service's recent failures on the node; 0 below the threshold</param>
 /// <param name="Unmet">violated soft constraints and soft affinities</param>
 /// <param name="TasksOfService">0 if the strategy ignores it</param>
@@ -73,7 +71,7 @@ internal readonly record struct GroupRank(int Failures, int Unmet, int TasksOfSe
         Failures != other.Failures ? Failures.CompareTo(other.Failures) : Unmet.CompareTo(other.Unmet);
 }
 
-/// <summary>The rank of a placement preference branch for the next task of one group.</summary>
+/// <summary>The rank of a branch: the nodes with one label value of a spread preference, such as a zone.</summary>
 /// <param name="Best">the rank of its best node</param>
 /// <param name="Tasks">the service's task count in the branch</param>
 internal readonly record struct BranchRank(GroupRank Best, int Tasks) : IComparable<BranchRank>

@@ -5,7 +5,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Ends tasks that can never run, deletes removed tasks, and trims each slot's history.</summary>
+/// <summary>Ends tasks that can never run, deletes removed tasks, and applies the task history limit.</summary>
 internal static class Reaper
 {
     public static void Apply(TaskPlan plan, int historyLimit)
@@ -40,10 +40,8 @@ internal static class Reaper
                 plan.Delete(old);
     }
 
-    /// <summary>
-    /// The old task's row is needed until its replacement is placed: <see cref="VolumeDrains.MayReturn"/> and the
-    /// scheduler's memory pressure filter read it.
-    /// </summary>
+    /// <summary>An unplaced replacement needs the old task: to take its resources, or for memory pressure.</summary>
+    /// <remarks><see cref="VolumeDrains.MayReturn"/> and the scheduler's memory pressure filter read it.</remarks>
     private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> active) =>
         active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
@@ -57,6 +55,7 @@ internal static class Reaper
     private static bool IsOnRemovedNode(TaskPlan plan, ServiceTask task) =>
         !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
 
+    /// <summary>The node has been down for too long. Exempts tasks that still wait for it to return.</summary>
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
         if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsSetAside(task))

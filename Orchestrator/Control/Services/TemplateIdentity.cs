@@ -7,8 +7,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Compares specs by their normalized template and endpoint, to decide whether tasks are up to date. Clients resubmit
-/// a service with <c>{}</c> in place of null, and that must not restart any task.
+/// Decides whether tasks are up to date, like Kubernetes' pod-template-hash. Specs are normalized first: clients
+/// resubmit a service with <c>{}</c> in place of null, and that must not restart any task.
 /// </summary>
 public static class TemplateIdentity
 {
@@ -21,10 +21,8 @@ public static class TemplateIdentity
     private static byte[] VersionOf(ServiceSpec spec) => Versions.GetValue(spec, static source =>
         Canonical(WithoutPolicies(source with { Template = source.Template with { ForceUpdate = 0 } })));
 
-    /// <summary>
-    /// The oldest stored revision with the same <see cref="Canonical"/> form, or null. Taking the oldest gives all
-    /// identical tasks the same revision number.
-    /// </summary>
+    /// <summary>The oldest revision with the same <see cref="Canonical"/> form, so identical tasks share one.</summary>
+    /// <returns>null if there is none</returns>
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var wanted = Canonical(spec);
@@ -75,6 +73,7 @@ public static class TemplateIdentity
     {
         var labels = StringMap.Empty.AddRange(ExclusiveServices.RequestedLabels(spec).Where(label =>
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
+        // A domain counts only if it alone attaches the tasks to the ingress network. Its value never counts.
         return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
     }
 

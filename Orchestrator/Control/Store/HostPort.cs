@@ -10,7 +10,7 @@ public readonly record struct HostPort(PortProtocol Protocol, uint Number, strin
         where port.Mode == PublishMode.Host && port.Published != 0 && port.PublishedEnd == 0
         select Of(port);
 
-    /// <summary>The dynamic ports that the task's node has reported. Other tasks cannot use them.</summary>
+    /// <summary>The host ports that the task's node, not the scheduler, chose. Other tasks cannot use them.</summary>
     public static IEnumerable<HostPort> DynamicOf(ServiceTask task, ServiceSpec spec) =>
         task.Status.Ports.IsEmpty || spec.Endpoint is not { } endpoint
             ? []

@@ -17,9 +17,7 @@ public sealed record ServiceContent
     /// <summary>Tasks that failed on a node or were rejected there.</summary>
     public TaskMap Failed { get; init; } = TaskMap.Empty;
 
-    /// <summary>
-    /// The number of tasks that hold resources, by node ID. Null while there are few enough tasks to scan.
-    /// </summary>
+    /// <summary>Counts of resource-holding tasks, by node ID. Null while there are few enough tasks to scan.</summary>
     public SortedMap<int>? Placed { get; init; }
 
     /// <summary>Counts of resource-holding tasks per node. A node may appear more than once.</summary>

@@ -45,7 +45,7 @@ internal sealed class StateBuilder
         return value is not null;
     }
 
-    /// <summary>Stores the object, and enforces that its name and each <see cref="Claim"/> are unique.</summary>
+    /// <summary>Stores the object, unless its name or a unique key (<see cref="Claim"/>) is taken.</summary>
     /// <param name="old">the stored object; null if it is new</param>
     /// <param name="meta">replaces the object's metadata</param>
     public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
@@ -65,7 +65,7 @@ internal sealed class StateBuilder
         return null;
     }
 
-    /// <summary>Refuses routes that conflict with others. Not for loading, which must accept what was stored.</summary>
+    /// <summary>Refuses conflicting HTTP routes. Not for loading, which must accept what was stored.</summary>
     public Refusal? CheckRoutes(IStoreObject? old, IStoreObject value)
     {
         if (Format < Formats.Gateway || value is not (Service or GatewaySettings))
@@ -76,6 +76,7 @@ internal sealed class StateBuilder
         {
             Service service => RouteIndex.IsAffected((Service?)old, service, gateway)
                 && Routes().ConflictOf(service, gateway) is not null,
+            // The gateway cannot use ports that are already published, unless no service has a domain.
             GatewaySettings { Placement: var next } when (next ?? stored) is not null =>
                 Routes().AnyOwner() is not null && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
             _ => false,

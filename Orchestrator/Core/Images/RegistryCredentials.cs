@@ -4,10 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// Registry credentials, as clients send them in the header <c>X-Registry-Auth</c>: base64-encoded JSON.
-/// Secret: printing the object reveals no content.
-/// </summary>
+/// <summary>The base64-encoded JSON of the header <c>X-Registry-Auth</c>. ToString reveals no secret.</summary>
 public sealed class RegistryCredentials
 {
     /// <summary>The header value of a client without credentials.</summary>

@@ -8,10 +8,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Executable.Listeners;
 
-/// <summary>
-/// The Unix sockets of the API. Those for tasks are bound before the agent starts, because a container cannot mount a
-/// file that does not exist yet.
-/// </summary>
+/// <summary>The API's Unix sockets. They must exist before the agent starts containers that mount them.</summary>
 internal sealed class ApiSockets : IDisposable
 {
     private readonly Dictionary<string, (Socket Socket, ApiSocketKind Kind)> _bound = [];
@@ -20,6 +17,7 @@ internal sealed class ApiSockets : IDisposable
         _bound.Select(socket => (socket.Key, socket.Value.Kind));
 
     /// <exception cref="OptionException">a path cannot be used, or another daemon serves it</exception>
+    /// <remarks>Binds only the sockets for tasks. The daemon's own is left to <see cref="Bind"/>.</remarks>
     public async Task OpenAsync(HostContext context)
     {
         await ClearStaleSocketAsync(context.Options.SocketPath);

@@ -25,7 +25,7 @@ internal static class SoleManager
         // A node may have volumes that the backup lacks, so tasks with volumes wait until it has reported them.
         if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.MarkUnreported);
-        // A volume that a hold (a lock) marked as incomplete may have the current data now, so the hold is removed.
+        // A volume that was incomplete in the backup may have the current data now, so its lock (hold) is removed.
         var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [
@@ -37,7 +37,7 @@ internal static class SoleManager
     public static IEnumerable<Node> FormerManagers(StateSnapshot state, NodeId manager) =>
         state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager && node.Id != manager);
 
-    /// <summary>The nodes to mark as not yet reported: as many as fit, those with volumes first.</summary>
+    /// <summary>The nodes to mark as unreported: as many as fit in the log entry, those with volumes first.</summary>
     private static IEnumerable<Node> NodesToAwait(StateSnapshot state)
     {
         var bytes = 0;

@@ -64,13 +64,16 @@ internal sealed partial class GroupJoiner(
                 return true;
             }
             failures = IsJoined(node.Status) ? 0 : failures + 1;
-            if (failures > 0 && WaitResult.NodeStopped == await WaitAsync(
-                status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct))
+            if (failures == 0)
+                continue;
+            var backoff = Retry.Delay(failures, _random.Next());
+            var result = await WaitAsync(status => IsDone(status) || HasOtherLeader(status, leader), backoff, ct);
+            if (result == WaitResult.NodeStopped)
                 return false;
         }
     }
 
-    /// <summary>A member that has the right address but no leader waits for the election to finish.</summary>
+    /// <summary>Whether a member that has the right address but no leader gets one within an election.</summary>
     private async Task<bool> RecoversAsync(CancellationToken ct) =>
         IsRegistered(node.Status)
         && await WaitAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == WaitResult.Met
@@ -90,7 +93,7 @@ internal sealed partial class GroupJoiner(
     private static bool HasOtherLeader(MemberStatus status, Member? leader) =>
         status.LeaderMember is { } current && current != leader;
 
-    /// <summary>Repeats the join. A new leader cancels it, as it may wait for addresses that no longer exist.</summary>
+    /// <summary>A leader change cancels the request, which may be waiting for addresses that no longer exist.</summary>
     private async Task<bool> IsRemovedByLeaderAsync(Member? leader, CancellationToken ct)
     {
         using var outdated = CancellationTokenSource.CreateLinkedTokenSource(ct);

@@ -10,7 +10,6 @@ internal static class GroupStart
     /// A directory that holds a member provides the identity. An empty or missing directory always gets a new member
     /// ID in the existing group: a member that has lost its log must never reuse its ID.
     /// </summary>
-    /// <param name="directory">the log directory</param>
     /// <param name="managers">last known manager addresses, <c>ip:port</c>; contacted only for a new member</param>
     /// <returns>for <see cref="Raft.RaftContext.IfNew"/>; null when the directory holds a member</returns>
     /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>

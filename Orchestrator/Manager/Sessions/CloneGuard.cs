@@ -17,7 +17,7 @@ internal sealed class CloneGuard(SessionsContext context)
     private readonly ConcurrentDictionary<(NodeId Node, string Address), Attempts> _refused = new();
     private readonly DateTimeOffset _startedAt = context.Sessions.Now;
 
-    /// <summary>A recorded clone stays refused while the original restarts, or connects to a new leader.</summary>
+    /// <summary>A clone's address is stored, so it stays refused while the original restarts or reconnects.</summary>
     /// <param name="address">the source address of the request</param>
     /// <exception cref="RefusedException">another host is connected as that node</exception>
     public async Task RequireOriginalAsync(NodeId node, string address, CancellationToken ct)
@@ -47,7 +47,7 @@ internal sealed class CloneGuard(SessionsContext context)
         foreach (var expired in _refused.Where(pair => pair.Value.Last < oldest))
             _refused.TryRemove(expired);
         if (_startedAt > oldest)
-            return;
+            return; // too early to tell: stored clones may not have tried this leader yet
         try
         {
             foreach (var node in context.State.Nodes.Values.Where(IsExpired))

@@ -3,9 +3,9 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>
-/// Keeps a new task waiting until it has been ready for <see cref="Assignment.MinReady"/>, like Kubernetes'
-/// minReadySeconds. It serves meanwhile only if it has a check and an old task stays as a fallback. Otherwise its node
-/// reports it as starting for that long, and it gets no traffic. Pure.
+/// Implements Kubernetes' minReadySeconds (<see cref="Assignment.MinReady"/>) for a new task. If the task has a health
+/// check and an old task stays as a fallback, it is reported as running and gets traffic during that period. Otherwise
+/// it is reported as starting, and gets none. Pure.
 /// </summary>
 internal static class TaskMinReady
 {
@@ -13,17 +13,18 @@ internal static class TaskMinReady
     public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool isChecked, DateTimeOffset now)
     {
         var previous = task.Status;
+        var hasPassedPeriod = previous.State >= TaskState.Running && !previous.AwaitsMinReady;
         if (task.Assignment.MinReady is not { Ticks: > 0 } period || status.State != TaskState.Running
-            || (previous.State >= TaskState.Running && !previous.AwaitsMinReady))
+            || hasPassedPeriod)
             return status;
         // During the period, the status timestamp is its start. A failed probe starts it again.
-        var since = previous.MinReady == MinReadyKind.Node || previous is { AwaitsMinReady: true, IsServing: true }
-            ? previous.Timestamp
-            : now;
+        var isTiming = previous.MinReady == MinReadyKind.Node || previous is { AwaitsMinReady: true, IsServing: true };
+        var since = isTiming ? previous.Timestamp : now;
         // If the clock was set back, the time that has passed is unknown.
         var isOver = now >= since + period || now < since;
         if (isOver && status.IsServing)
             return status;
+        // AwaitsMinReady means that it was already reported as running, which cannot be undone.
         if (previous.AwaitsMinReady || (task.Assignment.HasFallback && isChecked))
             return status with { Timestamp = since, StoredMinReady = MinReadyKind.WithFallback };
         return status with

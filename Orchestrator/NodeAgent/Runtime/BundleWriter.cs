@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Writes entries of a <see cref="FileBundle"/> below a directory, without following links.</summary>
+/// <summary>Extracts entries of an archive of uploaded files below a directory, without following links.</summary>
 /// <remarks>Every method throws <see cref="IOException"/> if a system call fails.</remarks>
 internal sealed class BundleWriter(string root, uint user, uint group)
 {
@@ -94,7 +94,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         return lease is not null && HasContent(lease, old);
     }
 
-    /// <summary>Only the second check is conclusive, because tasks can then no longer open the old file.</summary>
+    /// <summary>Swaps in the staged file, and checks again: only then can tasks no longer open the old one.</summary>
     private bool TryExchange(BundleEntry old, VolumeEntry parent)
     {
         var path = PathIn(parent, old);

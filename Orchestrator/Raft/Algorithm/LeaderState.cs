@@ -24,7 +24,7 @@ internal sealed class LeaderState
     private int _sinceHeartbeat;
     private bool _hasReplacedSnapshot;
 
-    /// <summary>Ticks of the current write during which the followers had already committed its entries.</summary>
+    /// <summary>Ticks for which this leader's current disk write has lagged behind the commit index.</summary>
     private int _diskLag;
 
     public LeaderState(RaftState state)
@@ -63,7 +63,7 @@ internal sealed class LeaderState
         _replication.Tick(heartbeat);
         _transfer.Tick();
         _removals.Tick();
-        // While all disks are slow, another leader would be no faster.
+        // Counts only if the followers have written first: while all disks are slow, another leader is no faster.
         if (_state.Commit > _state.Log.Durable)
             _diskLag++;
         if (!_table.HasActiveQuorum(isHostUp))

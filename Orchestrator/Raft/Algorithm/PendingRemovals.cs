@@ -13,20 +13,16 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
     {
         var membership = state.Members.Effective;
         foreach (var progress in table.Members)
-        {
             if (membership.Find(progress.Id) is null && _leaving.TrueForAll(known => known.Progress != progress))
                 _leaving.Add(new Removal(progress, state.Members.EffectiveIndex));
-        }
     }
 
-    /// <param name="round">a counter in appends, raised after the commit: its echo proves the member saw that</param>
+    /// <param name="round">a ReadIndex round begun after the commit: a member that acks it knows of the commit</param>
     public void OnCommitted(ulong round)
     {
         foreach (var removal in _leaving)
-        {
             if (removal.Round == 0 && removal.Index <= state.Commit)
                 removal.Round = round;
-        }
     }
 
     public bool Expects(ulong commit) => _leaving.Exists(removal => removal.Round == 0 && removal.Index <= commit);

@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>One snapshot file: a sealed <see cref="SnapshotContent"/>, named by its index.</summary>
+/// <summary>One snapshot file: an encrypted <see cref="SnapshotContent"/>, named by its index.</summary>
 internal static class SnapshotFile
 {
     /// <summary>Null if the file is damaged or has another index.</summary>
@@ -18,7 +18,6 @@ internal static class SnapshotFile
     }
 
     /// <summary>Returns when it is durable.</summary>
-    /// <param name="content">see <see cref="SnapshotContent"/></param>
     public static void Write(LogEnv env, ulong index, StreamedContent content) =>
         AtomicFile.Write(env.Disk, DataFiles.Snapshot(env.Directory, index),
             file => SealedFile.Seal(FileHeader.Snapshot, content, env.Keys, file));

@@ -5,10 +5,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>
-/// <c>node replace</c>. The node is removed first: it could otherwise return during a restore, and take writes that
-/// the restore then discards.
-/// </summary>
+/// <summary><c>node replace</c>. Removes the node first, or it could return and take writes a restore loses.</summary>
 internal sealed class NodeReplace(Invocation run)
 {
     /// <summary>Groups (volumes that share a task) restored at once. A namespace allows 16 restores at once.</summary>

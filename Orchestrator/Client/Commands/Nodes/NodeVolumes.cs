@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Warns about the copies (one node's data of a volume) that tasks lose in a drain or removal.</summary>
+/// <summary>Warns about the local volume data (copies) that tasks lose in a node's drain or removal.</summary>
 internal static class NodeVolumes
 {
     /// <summary>The managers' check of the data, in all namespaces, that a removal leaves on the host.</summary>

@@ -11,6 +11,7 @@ internal static class RenamedData
     public static List<string> Check(StackPlan plan, StackState state, StackSteps steps)
     {
         var warnings = steps.Services.SelectMany(AbandonedVolumes).ToList();
+        // Orphans, as in Docker Compose: the stack's services that the files do not enable, and that are not pruned.
         var orphans = (
             from service in steps.WithPruning(plan with { DisabledServices = [] }, state).Removed
                 .ExceptBy(steps.Removed.Select(IdOf), IdOf)
@@ -31,6 +32,7 @@ internal static class RenamedData
             var fix = isDisabled
                 ? $"Enable its profile too, or first run: swarmnet service rm {pair.Old.Name}"
                 : "If you renamed the service, add --prune. To run both, list both in the files.";
+            // The same program on the same data is most likely a renamed service. Another may share it on purpose.
             if (ProgramOf(pair.Old).SequenceEqual(ProgramOf(pair.New)))
                 throw new CliException(ExitCode.Conflict, $"{problem}, so nothing was sent", null, fix);
             warnings.Add($"{problem}. If you renamed it, run: swarmnet service rm {pair.Old.Name}");
@@ -52,7 +54,7 @@ internal static class RenamedData
     private static bool Runs(ServiceSpecDto spec) =>
         spec.Mode is not ({ Replicated.Replicas: 0 } or { ReplicatedJob: not null } or { GlobalJob: not null });
 
-    /// <summary>Without sockets, the host's settings, and templates, which may differ for each service.</summary>
+    /// <summary>Writable mounts, except sockets, /etc, and templates, which may differ for each service.</summary>
     private static IEnumerable<(string Source, string Target)> DataOf(ServiceSpecDto spec) =>
         from mount in spec.Mounts()
         where mount is { ReadOnly: false, Source.Length: > 0 }

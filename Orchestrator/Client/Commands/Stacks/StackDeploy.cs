@@ -77,10 +77,11 @@ internal static class StackDeploy
         Invocation run, InputFiles files, Submissions submissions, bool isPreview, bool builds, CancellationToken ct)
     {
         using var images = new StackBuild(run, builds);
-        var (ns, deployment) = await Submissions.WithFreshPlanAsync(async () =>
+        var (preview, deployment) = await Submissions.WithFreshPlanAsync(async () =>
         {
             var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
             await images.PrepareAsync(plan, ct);
+            // The basis is the Raft index before the stack is read. A conflict since then repeats this attempt.
             var basis = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
             var step = await StackPreview.CreateAsync(run, plan, run.IsOn(Prune), ct);
             var attempt = new StackDeployment([step], run.Out) { Basis = basis, BuiltImages = images.Names };
@@ -92,7 +93,7 @@ internal static class StackDeploy
             await attempt.SendAsync(submissions, waits: !run.IsOn("--detach"), ct);
             return (step, attempt);
         });
-        var steps = ns.Steps;
+        var steps = preview.Steps;
         if (isPreview)
         {
             StackDiff.Write(run.Out, steps);
@@ -101,7 +102,7 @@ internal static class StackDeploy
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
             run.Error.WriteLine(UpToDate);
         await run.Out.FlushAsync(ct);
-        var revision = deployment.RevisionIn(ns);
+        var revision = deployment.RevisionIn(preview);
         var (exitCode, isComplete) = await WaitAsync(run, steps, revision, submissions.TimeLeft, ct);
         if (isComplete)
             await deployment.FinishAsync(ct);

@@ -11,10 +11,7 @@ internal static class TaskAccessCommands
         new("port-forward", "Forward ports to a task", CommandTopic.Workload) { Build = PortForwardCommand.Build },
     ];
 
-    /// <summary>
-    /// These commands use the process's own descriptors, files, ports and signals. So they run only in a context that
-    /// owns the process, which excludes the web UI's commands inside the daemon.
-    /// </summary>
+    /// <summary>Refuses the web UI's commands: they would use the daemon's files, ports and signals.</summary>
     public static Func<Invocation, CancellationToken, Task<int>> InOwnProcess(
         Func<Invocation, CancellationToken, Task<int>> command) => async (run, ct) =>
     {

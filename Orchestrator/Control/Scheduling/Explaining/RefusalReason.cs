@@ -1,6 +1,7 @@
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Why a task fits nowhere, in one line, and the events that trigger a retry.</summary>
+/// <summary>Why a task is unschedulable, in one line, like Kubernetes' FailedScheduling event.</summary>
+/// <param name="Wakes">the events after which the scheduler retries the task</param>
 internal sealed record RefusalReason(string Text, WakeEvents Wakes)
 {
     private static readonly (WakeEvents Event, string Verb)[] OfTasks =
@@ -14,7 +15,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
         (WakeEvents.NodeNetworks, "is ready for networks"), (WakeEvents.Volumes, "gets the volume"),
     ];
 
-    /// <summary>Counts the nodes by the first filter that rejects them, highest count first.</summary>
+    /// <summary>Counts the nodes by the first filter that rejects them for a group of identical tasks.</summary>
     public static RefusalReason Of(GroupNodes group, CandidateTable table)
     {
         var counts = new Dictionary<NodeFilter, int>();

@@ -8,6 +8,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// <summary>Why a service cannot be rebalanced, temporarily or permanently.</summary>
 public static class MoveObstacle
 {
+    /// <param name="withLocalData">also moves tasks that leave local data behind, unless it pins them</param>
     /// <returns>null if its tasks may be moved</returns>
     public static Skipped? Of(StateSnapshot state, Service service, bool withLocalData)
     {
@@ -20,6 +21,7 @@ public static class MoveObstacle
                 IsTemporary: false);
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks follow the tasks whose network or volumes they share", IsTemporary: false);
+        // A task's sharers use its network or volumes, so they would have to move with it.
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinnedByData(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",

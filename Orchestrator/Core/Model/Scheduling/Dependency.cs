@@ -16,7 +16,6 @@ public sealed record Dependency(string Service)
     /// <summary>The volumes are mounted read-only.</summary>
     public bool ReadOnly { get; init; }
 
-    /// <summary><c>network and volumes</c></summary>
     public string Description => (Network, Volumes) switch
     {
         (true, true) => "network and volumes",

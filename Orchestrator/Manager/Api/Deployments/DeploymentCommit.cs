@@ -10,8 +10,9 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>
-/// One attempt to store a deployment or rollback. Its writes run on a scratch copy with the caller's permissions, and
-/// reach the log as one transaction, together with the stack's revisions. The leader then performs the rollout.
+/// One attempt to store a stack's deployment or rollback. Its API writes run on a private (scratch) copy of the state
+/// with the caller's permissions, and reach the Raft log as one transaction, together with a stack revision (like a
+/// Helm release revision). The leader then performs the rollout. A one-shot is a job, such as a migration.
 /// </summary>
 internal sealed class DeploymentCommit
 {
@@ -31,7 +32,7 @@ internal sealed class DeploymentCommit
 
     public ScratchCluster Scratch { get; }
 
-    /// <summary>The indexes of the removals that the leader performs later.</summary>
+    /// <summary>The indexes of the writes that prune objects, which the leader performs after the rollout.</summary>
     public HashSet<int> Deferred { get; } = [];
 
     /// <summary>The new stack revision numbers, by the stored name of the namespace.</summary>
@@ -72,10 +73,7 @@ internal sealed class DeploymentCommit
     private bool HasHistory(string ns) => _stack != StackLabels.Applied
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
-    /// <summary>
-    /// If pruning must wait for the rollout, undoes it on the scratch copy. Each removal is then deferred to the
-    /// leader, or applied again if it cannot wait.
-    /// </summary>
+    /// <summary>Undoes pruning that must await the rollout. Removals that cannot wait are applied again.</summary>
     /// <returns>the deferred removals, by namespace</returns>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
         WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)

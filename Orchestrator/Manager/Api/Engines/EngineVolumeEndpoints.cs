@@ -13,8 +13,9 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Engines;
 
 /// <summary>
-/// Docker's routes for volumes. On a cluster, <c>NODE/NAME</c> names the volume of one node. An unplaced volume has
-/// been created in the cluster's state, but on no node yet. A name's current copy is the engine volume that tasks use.
+/// Docker's routes for volumes. On a cluster, several nodes may have a copy of a volume: <c>NODE/NAME</c> names one,
+/// and the current copy is the one that tasks use. An unplaced volume exists only in the cluster's state, on no node
+/// yet, like a PersistentVolumeClaim that waits for its first consumer.
 /// </summary>
 internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 {
@@ -70,14 +71,13 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                     volume["Name"] = ListedName(volume.Text("Name"), engine);
                 placed.Add(WithNode(volume, engine));
             }
-        // The volumes of unreachable nodes come from their last reports.
+        // The volumes of unreachable nodes come from their last reports. UnplacedVolume only serves to format them.
         var lastKnown = missing.SelectMany(node => ReportedNames(node.Engine)
             .Select(name => new UnplacedVolume { Name = ListedName(name, node.Engine), Driver = "Host Down" })
             .Where(volume => filters["dangling"].Count == 0 && Matches(volume)));
         var listed = placed.Select(volume => volume.Text("Name")).ToHashSet();
-        var unplaced = (view.Manager?.Store.Current.UnplacedVolumes.Values ?? []).Where(volume => Matches(volume)
-            && !listed.Contains(volume.Name)
-            && filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", value => value is "true" or "1"));
+        var unplaced = (view.Manager?.Store.Current.UnplacedVolumes.Values ?? [])
+            .Where(volume => Matches(volume) && !listed.Contains(volume.Name) && ListsUnplaced(filters));
         await JsonTree.RespondAsync(http, new JsonObject
         {
             ["Volumes"] = placed.Concat(lastKnown.Concat(unplaced).Select(Write)).ToJson(),
@@ -94,6 +94,10 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                 ? $"{engine.Name}/{name}"
                 : name;
     }
+
+    /// <summary>An unplaced volume is on no node, and counts as dangling.</summary>
+    private static bool ListsUnplaced(ListFilters filters) =>
+        filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", value => value is "true" or "1");
 
     /// <summary>The engines by the names of their volumes. A node's last report completes a partial list.</summary>
     private static ILookup<string, NodeEngine> OwnersOf(
@@ -146,6 +150,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var existing = (await SearchAsync(http, view, CurrentCopyOf(view, name) ?? name)).Found;
         if (existing.IsEmpty && Unplaced(view, name) is null)
         {
+            // With only one node, the placement need not wait.
             if (view.Engines is [var only] && CurrentCopies.Of(view.Manager.Store.Current, name).Length == 0)
             {
                 var created = await only.CallAsync(HttpMethod.Post, http.Target(), body, ct, http.Version());

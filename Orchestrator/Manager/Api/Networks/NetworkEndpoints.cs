@@ -12,7 +12,10 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>Endpoints for cluster networks and this node's local networks.</summary>
+/// <summary>
+/// Docker's network routes, for cluster networks (swarm scope) and the local networks of this host's Docker engine.
+/// A request that addresses only that engine (<see cref="HostEngine"/>) goes to it, unless it names a cluster network.
+/// </summary>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -32,7 +35,6 @@ internal sealed class NetworkEndpoints(ApiContext context)
             .Requires(Verb.Update, "network");
     }
 
-    /// <summary>Only a manager lists cluster networks.</summary>
     private async Task ListAsync(HttpContext http)
     {
         if (HostEngine(http) is { } host)
@@ -92,22 +94,22 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task CreateAsync(HttpContext http)
     {
         var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
-        if (NetworkMapper.IsEngineLocal(network))
+        var isLocal = NetworkMapper.IsEngineLocal(network);
+        if (isLocal)
             NetworkPrivileges.RequireEngine(Caller.Of(http));
-        if (NetworkMapper.IsEngineLocal(network) && context.ManagerFor(http) is { IsDryRun: true })
+        if (isLocal && context.ManagerFor(http) is { IsDryRun: true })
             throw ApiException.Bad("a deployment cannot create a network of one engine: set Scope to swarm");
         if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
             throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
                 + "or use an overlay network");
-        if (HostEngine(http) is { } host && NetworkMapper.IsEngineLocal(network)
-            && !IsInCluster(http, network.Name ?? ""))
+        if (HostEngine(http) is { } host && isLocal && !IsInCluster(http, network.Name ?? ""))
         {
             var body = JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto)!;
             body["CheckDuplicate"] = true; // implied only from Engine 25 on
             await host.ForwardAsync(http, body: body);
             return;
         }
-        var created = context.Node.Networks is { } engine && NetworkMapper.IsEngineLocal(network)
+        var created = context.Node.Networks is { } engine && isLocal
             ? await CreateLocalAsync(http, engine, network)
             : await CreateAsync(http, network);
         await Respond.JsonAsync(
@@ -183,6 +185,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var (filter, nodes) = (new PruneFilter(filters, context.Time.GetUtcNow()), filters[EngineFilters.Node]);
         var engines = await EnginesToPruneAsync(http, nodes);
         ImmutableArray<string> removed = [];
+        // A node filter excludes cluster networks. A worker that has no engine to prune gets "not a manager".
         if (nodes.Count == 0 && (context.Node.Status.Role != LocalNodeRole.Worker || engines.IsEmpty))
             removed = await NetworkWrites.PruneAsync(context.RequireManager(http), filter.Matches, http.RequestAborted);
         foreach (var engine in engines)
@@ -226,6 +229,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private bool IsInCluster(HttpContext http, string name) =>
         NetworkIds.InCluster(context.ManagerFor(http)?.State, name) is not null;
 
+    /// <summary>Whether the engine's network of that name implements a cluster network.</summary>
     private static async Task<bool> IsClusterCopyAsync(NodeEngine engine, string name, HttpContext http) =>
         (await engine.ListNetworksAsync(http.RequestAborted)).Any(
             network => network.ClusterId.Length > 0 && network.IsNamed(name));

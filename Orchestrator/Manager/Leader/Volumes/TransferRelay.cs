@@ -9,8 +9,8 @@ namespace Orchestrator.Manager.Leader.Volumes;
 internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request);
 
 /// <summary>
-/// One attempt to transfer volumes: opens streams to both nodes, and relays the data of each step. The steps get the
-/// total size, start the receiver, and copy the changes in passes; the final pass runs after the tasks have stopped.
+/// One attempt to copy volumes between two nodes, relayed by the leader. Its steps get the total size, start the
+/// receiver, and copy the changes in incremental passes; the final pass runs after the tasks have stopped.
 /// </summary>
 internal sealed class TransferRelay : IAsyncDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     public TransferStatus Status => _status;
 
-    /// <summary>Call only while the transfer is not busy.</summary>
+    /// <summary>Starts the next step. Call only after the previous one has ended.</summary>
     public void Send(TransferCommand command)
     {
         Change(status => status.Starting(command, _clock.GetUtcNow()));
@@ -73,7 +73,8 @@ internal sealed class TransferRelay : IAsyncDisposable
             Change(status => status with { IsBusy = false });
             _stepEnded();
             var command = await _commands.Reader.ReadAsync(_lifetime.Token);
-            await WriteAsync(command == VolumeFrameKind.Start ? receiver : sender, size with { Kind = command });
+            var peer = command == VolumeFrameKind.Start ? receiver : sender;
+            await WriteAsync(peer, size with { Kind = command });
             await RelayAsync(sender, receiver);
         }
     }

@@ -10,8 +10,8 @@ using Orchestrator.Raft;
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>
-/// Sends events to user-supplied URLs, without redirects or a proxy. Local and link-local addresses need explicit
-/// permission. The IP address is checked at connect time, which prevents DNS rebinding.
+/// Sends events to webhook URLs, without redirects or a proxy. Against SSRF, local and link-local addresses need
+/// <c>--allow-local</c>. The IP address is checked at connect time, which prevents DNS rebinding.
 /// </summary>
 /// <param name="managers">addresses of all managers: any of them may send next</param>
 internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProvider time) : IDisposable
@@ -50,7 +50,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
                 _ => "the receiver rejected the request",
             })
             {
-                IsOutage = isSlack && status is not (400 or 413),
+                IsOutage = isSlack && status is not (400 or 413), // only these two blame the event, not the receiver
                 RetryAfter = response.Headers.RetryAfter is { } retryAfter
                     ? retryAfter.Delta ?? retryAfter.Date - time.GetUtcNow() ?? TimeSpan.Zero
                     : TimeSpan.Zero,

@@ -3,17 +3,17 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>A task of this node whose service has a network policy.</summary>
+/// <summary>A task of this node whose service has a network policy, like a Kubernetes NetworkPolicy.</summary>
 /// <param name="Addresses">on all its networks, in both families</param>
 internal sealed record PolicedTask(
     TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
 {
-    /// <summary>A placeholder for the service of a task that the view does not list.</summary>
+    /// <summary>The service ID of an unlisted task: one that this node prepared, but that the view lacks.</summary>
     private static readonly ServiceId Unlisted = new("unlisted");
 
     private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true };
 
-    /// <summary>Pure.</summary>
+    /// <summary>Finds these tasks in the view, the network state that the managers last sent. Pure.</summary>
     /// <param name="previous">the last result: the tasks of a removed service keep their policy</param>
     internal static ImmutableArray<PolicedTask> AllOf(NetworkIntent desired, ImmutableArray<PolicedTask> previous)
     {
@@ -23,10 +23,11 @@ internal sealed record PolicedTask(
         var before = previous.ToDictionary(task => task.Id);
         var tasks = new List<PolicedTask>();
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && !task.IsStandalone))
-            if ((view.Services.TryGetValue(task.Service.Value, out var service)
-                ? service.Policy
-                : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)
+        {
+            var hasService = view.Services.TryGetValue(task.Service.Value, out var service);
+            if ((hasService ? service!.Policy : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)
                 tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
+        }
 
         var unlisted = desired.Joining.Values
             .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))

@@ -4,9 +4,9 @@ using System.Net.Sockets;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// A node has two addresses for VXLAN over WireGuard. All releases expect the wire address inside the tunnel, but
-/// clouds serve disks and mirrors in its range. The host's routes and firewall therefore see only the host address, and
-/// stateless rules translate between the two at the tunnel device.
+/// A node has two addresses for VXLAN over WireGuard. All releases expect the wire address (169.254/16 in IPv4) inside
+/// the tunnel, but clouds serve disks and mirrors in that range. So the host's routes and firewall see only the host
+/// address (0.254/16), and stateless rules translate between the two at the tunnel device.
 /// </summary>
 /// <remarks>
 /// Both addresses of a node must have the same Internet checksum: nftables cannot correct the outer UDP checksum of a

@@ -5,14 +5,14 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Networks.Standalone;
 
 /// <summary>
-/// Repairs what a restart of the engine or the host leaves behind: interfaces of endpoints that the engine has
-/// forgotten, and attached containers that it could not start without the network driver.
+/// Repairs what a restart of the Docker engine or the host leaves behind: orphaned interfaces, whose endpoints the
+/// engine has forgotten, and standalone containers that it could not start without the network driver.
 /// </summary>
 internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks known)
 {
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    /// <summary>An interface exists shortly before the engine has stored its endpoint.</summary>
+    /// <summary>Spares a new interface, which exists shortly before the engine has stored its endpoint.</summary>
     internal static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
 
     internal static readonly TimeSpan Recheck = TimeSpan.FromSeconds(4);
@@ -22,7 +22,7 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.AttachmentRepair");
     private readonly Signal _wake = new(agent.Clock);
 
-    /// <summary>Interfaces without an endpoint in the engine, each with the timestamp of its first detection.</summary>
+    /// <summary>When each orphaned interface was first seen, by the prefix of its endpoint ID.</summary>
     private Dictionary<string, long> _unknown = [];
 
     private volatile bool _hasNetworks;

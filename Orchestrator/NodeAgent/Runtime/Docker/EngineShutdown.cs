@@ -10,10 +10,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// </summary>
 internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
 {
-    /// <summary>
-    /// The engine buffers 256 events, a few of which may be newer than the request. A full buffer may have lost older
-    /// events.
-    /// </summary>
+    /// <summary>The engine keeps only 256 events, a few of which may be newer than the request.</summary>
     private const int NearlyFull = 200;
 
     /// <summary>
@@ -70,7 +67,7 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
             throw EngineFailures.Unparsable(client.Endpoint, e);
         }
         if (count < NearlyFull)
-            return oldest;
+            return oldest; // the engine has dropped no older event
         // A later time means that the clock was set back.
         return await FindBridgeCreationAsync(ct) is { } created && created <= now ? created : null;
     }

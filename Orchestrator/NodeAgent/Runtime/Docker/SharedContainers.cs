@@ -30,5 +30,4 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
 }
 
 /// <summary>A container whose network or volumes another container shares.</summary>
-/// <param name="Dependency">what is shared</param>
 internal sealed record SharedContainer(Dependency Dependency, string Id, IList<Engine.MountPoint> Mounts);

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Which network namespace a task uses.</summary>
+/// <summary>Which network namespace a task uses, like the modes of <c>docker run --network</c>.</summary>
 internal enum SandboxKind
 {
     /// <summary>The host's namespace, with the host's resolver and hosts files.</summary>

@@ -7,7 +7,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>Turns the spec of a Swarm service into swarmnet's, and reports each difference.</summary>
+/// <summary>Turns a service spec of Docker Swarm (Old) into swarmnet's (New), and reports each difference.</summary>
 internal sealed class SpecTranslation(ImportState state, OldService service, List<ImportFinding> findings)
 {
     private const int AnonymousNameLength = 64;
@@ -139,6 +139,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         _ => "",
     };
 
+    /// <summary>Reports the data of anonymous volumes, including an image's VOLUME, which new tasks lose.</summary>
     private void CheckMounts(ServiceSpecDto spec)
     {
         var mounts = spec.Mounts().ToList();
@@ -159,6 +160,11 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         if (ImportState.Join(unreachable.Select(state.Old.NodeName)) is { Length: > 0 } nodes)
             Warn(ImportRisks.AnonymousVolume, $"swarmnet cannot see its containers on {nodes}: if its image has a "
                 + "VOLUME, the new tasks start with it empty");
+        CheckBindMounts(mounts);
+    }
+
+    private void CheckBindMounts(List<MountDto> mounts)
+    {
         var binds = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
             .ToLookup(source => source.EndsWith("/docker.sock", StringComparison.Ordinal));
         if (binds[true].Any())

@@ -25,13 +25,14 @@ internal static class ExposureWarnings
             yield return loss;
     }
 
-    /// <summary>Describes the first scope (host and path prefix) that lost the option, and has no substitute.</summary>
+    /// <summary>Warns about the first host and path prefix (scope) that loses the option with no substitute.</summary>
     private static string? Loss(
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
         var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
         foreach (var scope in scopes.Where(scope => IsLost(scope) && ServedPaths(spec, scope).Any(IsLost)))
         {
+            // The empty scope is the whole service. Narrower scopes may still be protected by their own options.
             var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
             var kept = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
                     && ScopedOptions.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
