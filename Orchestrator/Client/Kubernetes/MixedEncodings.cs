@@ -29,19 +29,20 @@ internal static partial class MixedEncodings
     {
         if (chunk is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]))
             return 0;
-        var tail = (chunk.LastIndexOf((byte)0) + 2) & ~1;
+        var tail = (chunk.LastIndexOf((byte)0) + 2) & ~1; // the end of the 16-bit unit with the last NUL
         if (tail >= chunk.Length)
             return chunk.Length;
         if (chunk[..tail] is [.., 10, 0] or [.., 0, 10] && Utf8.IsValid(chunk[tail..]))
-            return tail;
+            return tail; // a UTF-16 line feed, then valid UTF-8
         var starts = Utf8Start().Matches(Encoding.Latin1.GetString(chunk[tail..]));
-        return tail + starts.FirstOrDefault(start => start.Index % 2 == 0)?.Index ?? chunk.Length;
+        return (tail + starts.FirstOrDefault(start => start.Index % 2 == 0)?.Index) ?? chunk.Length;
     }
 
     /// <summary>A UTF-16 byte order mark (BOM). ASCII must follow, because two characters can mimic a BOM.</summary>
     [GeneratedRegex(@"\xFF\xFE(?:#\x00|(?:[\t-~]\x00){2})|\xFE\xFF(?:\x00#|(?:\x00[\t-~]){2})")]
     private static partial Regex Utf16Start();
 
+    /// <summary>Typical starts of a UTF-8 manifest: a BOM, ---, a key, a comment or JSON; or a final newline.</summary>
     [GeneratedRegex(@"(?=\xEF\xBB\xBF|[\r\n]{0,4}(?:---|apiVersion:|kind:|# [ -~]{2}|\{\s{0,16}""[a-z])|\n\z)")]
     private static partial Regex Utf8Start();
 

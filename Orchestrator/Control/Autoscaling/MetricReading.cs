@@ -3,10 +3,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Autoscaling;
 
 /// <summary>One metric of a service at one moment.</summary>
-/// <param name="Total">
-/// In the target's unit: the sum over the measured replicas for CPU and memory, otherwise the service's value. NaN
-/// without data.
-/// </param>
+/// <param name="Total">in the target's unit: the sum over the measured replicas for CPU and memory, otherwise the
+/// service's value; NaN without data</param>
 /// <param name="Measured">replicas that are ready and, for CPU and memory, have a sample</param>
 public sealed record MetricReading(MetricTarget Target, double Total, int Measured)
 {

@@ -22,7 +22,7 @@ public static class NetworkPolicies
 
         // Replicas may always call each other: clustered databases depend on it.
         var allowed = listed.Prepend(new AllowedCaller { Service = service.Id }).ToList();
-        var oneOffs =
+        var oneOffs = // the temporary services of "exec --new" get the access of their source service
             from caller in allowed
             from oneOff in FeatureIndex.OneOffsOf(state.Unscoped, caller.Service)
             select caller with { Service = oneOff.Id };
@@ -37,10 +37,7 @@ public static class NetworkPolicies
         Of(state, callee) is not { RestrictsCallers: true, OpenPorts.IsEmpty: true } policy
         || policy.AllowFrom.Any(allowed => allowed.Service == caller.Id);
 
-    /// <summary>
-    /// The services that an item of an allow-list names. Removed services count while their tasks stop, so that those
-    /// can finish their work.
-    /// </summary>
+    /// <summary>The services that an allow-list item names, even removed ones: stopping tasks need access.</summary>
     public static ImmutableArray<ServiceRevision> Resolve(StateSnapshot state, ServiceSpec callee, CallerName name)
     {
         if (name.IsNone || name.IsAnyone)

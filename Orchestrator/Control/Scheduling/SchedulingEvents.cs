@@ -6,8 +6,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Maps state changes to wake events. In a full cluster tasks stay pending for long, retrying them is expensive, and
-/// most changes cannot help them. Pure.
+/// Decides which state changes make the scheduler retry pending tasks, like kube-scheduler's queueing hints. Retries
+/// are expensive, and most changes cannot help. TaskEnds also stands for any newly free address or port. Pure.
 /// </summary>
 internal static class SchedulingEvents
 {
@@ -34,9 +34,7 @@ internal static class SchedulingEvents
 
     public static bool StartsWaiting(ServiceTask? task, ServiceTask? old) => IsPending(task) && !IsPending(old);
 
-    /// <summary>
-    /// A new name or label may satisfy another task's affinity. A changed priority may allow preemption.
-    /// </summary>
+    /// <summary>A new name or label may satisfy a task's affinity. A changed priority may allow preemption.</summary>
     private static WakeEvents OfService(Service? service, Service? old)
     {
         var events = Releases(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
@@ -74,7 +72,7 @@ internal static class SchedulingEvents
         // Dependent tasks are retried when this one is assigned, or otherwise stops being pending.
         if ((task?.NodeId is not null && task.NodeId != old?.NodeId) || (IsPending(old) && !IsPending(task)))
             events |= WakeEvents.TaskPlaced;
-        // A task that shares this one is not placed while it is suspended.
+        // A task that uses this one's network or volumes is not placed while this one is suspended, as for a backup.
         if (old?.Suspension is not null && task?.Suspension is null)
             events |= WakeEvents.TaskPlaced;
         if (task is not null && old is not null && (task.Nomination != old.Nomination || task.Eviction != old.Eviction

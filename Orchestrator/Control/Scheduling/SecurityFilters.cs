@@ -3,8 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>The filters for a service's security context, service account and restrictions.</summary>
-/// <remarks><see cref="AgentAbilities.Teams"/> is an agent's support for namespaces and security contexts.</remarks>
+/// <summary>Scheduler filters that reject nodes which cannot enforce or do not allow a security context.</summary>
+/// <remarks>An agent reports <see cref="AgentAbilities.Teams"/> if it supports those and namespaces.</remarks>
 public static class SecurityFilters
 {
     internal static NodeFilter ProcessRuntime { get; } = new(

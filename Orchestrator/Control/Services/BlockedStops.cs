@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Explains why an update, drain or move has not stopped a task yet. Nothing is stored. Pure.</summary>
+/// <summary>Explains why an update, drain or move cannot stop a task yet, as under a disruption budget. Pure.</summary>
 public sealed class BlockedStops(StateSnapshot state)
 {
     private readonly AvailabilityGate _gate = new(state, default);
@@ -15,25 +15,30 @@ public sealed class BlockedStops(StateSnapshot state)
     {
         if (task.Desired != TaskState.Running || state.Service(task.ServiceId) is not { } service)
             return null;
-        var isUpdated = service.UpdateStatus is { IsInProgress: true } && task.Revision != service.TemplateRevision;
+        var needsUpdate = service.UpdateStatus is { IsInProgress: true } && task.Revision != service.TemplateRevision;
         var unmet = UnfitTasks.UnmetConstraint(state, task);
         if (unmet is not null && UnfitTasks.StaysForBudget(state, task))
             return $"{unmet}; the task stays, because no other node can run it and its service has a budget";
-        if (!isUpdated && unmet is null && task.Eviction is not { IsGraceful: true })
+        if (!needsUpdate && unmet is null && task.Eviction is not { IsGraceful: true })
             return null;
         var gate = GateOf(service);
         // A drain has the strictest rules, so a task that passes them passes those of the other causes.
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
         if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtected(state, task))
-            return reason;
-        var (progress, successors) = RolloutOf(service);
-        // Otherwise the task waits for its successor, not for the gate.
-        var mustStopFirst = progress.StopsFirst(task)
-            || (successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsRefused(next));
+            return reason; // such as a database member with data on the node
+        return DueStopOf(task, service) is { } cause ? gate.ReasonToWait([task], cause) : null;
+    }
+
+    /// <returns>why the task must stop now; null if it need not, or if its replacement starts first</returns>
+    private StopCause? DueStopOf(ServiceTask task, Service service)
+    {
         if (task.PinnedNode is not null && GlobalTasks.ExclusionOf(state, task, service.Spec) is not null)
-            return gate.ReasonToWait([task], StopCause.Update);
-        return progress.CauseOf(task) is { } cause && mustStopFirst ? gate.ReasonToWait([task], cause) : null;
+            return StopCause.Update; // the spec of a global service now excludes the task's node
+        var (progress, successors) = RolloutOf(service);
+        var replacementLacksNode =
+            successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsRefused(next);
+        return progress.StopsFirst(task) || replacementLacksNode ? progress.CauseOf(task) : null;
     }
 
     /// <returns>null unless every task that the update has yet to replace waits</returns>

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 public sealed class FallbackTasks
 {
-    /// <summary>The slots that have a fallback and do not count against the parallelism.</summary>
+    /// <summary>Slots that run an old and a new task, but no longer count against the update's parallelism.</summary>
     private readonly HashSet<TaskSlot> _extraSlots;
 
     private FallbackTasks(HashSet<TaskSlot> extraSlots) => _extraSlots = extraSlots;
@@ -56,7 +56,7 @@ public sealed class FallbackTasks
     private static bool IsUnproven(ILookup<bool, ServiceTask> isNew) =>
         isNew[false].Any() && isNew[true].All(task => task.Status.AwaitsMinReady);
 
-    /// <returns>true for the tasks of the newest template</returns>
+    /// <returns>the serving tasks: those of the newest template under the key true, older ones under false</returns>
     private static ILookup<bool, ServiceTask> ServingByVersion(IEnumerable<ServiceTask> tasks, Service service) => tasks
         .Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
         .ToLookup(task => task.Revision == service.TemplateRevision);

@@ -13,7 +13,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>
 /// Derives the progress of a service's update or rollback from its tasks: which tasks must be replaced, which template
 /// a new task gets, and whether the update has failed or completed. No counters are stored: each slot's restart record
-/// carries its failure, so that a new leader reaches the same result.
+/// carries its failure, so that a new leader reaches the same result. As in Swarm, a slot is one replica's position.
+/// A leaving task is due for replacement by its successor. A task with <c>Run</c> above 0 belongs to a job.
 /// </summary>
 internal sealed class UpdateProgress
 {
@@ -34,7 +35,7 @@ internal sealed class UpdateProgress
     /// <summary>The update waits for a job or for a node, and tasks keep their templates meanwhile.</summary>
     private readonly bool _isOnHold;
 
-    /// <summary>See <see cref="GlobalTasks.ReasonToHoldUpdate"/>.</summary>
+    /// <summary>Why a global service's update waits: no node meets its new constraints. Otherwise null.</summary>
     private readonly string? _missingNode;
 
     private readonly Dictionary<TaskId, bool> _misplaced = [];
@@ -47,7 +48,7 @@ internal sealed class UpdateProgress
 
     /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
     private readonly HashSet<TaskSlot>? _slotsDuringRetry;
-    private bool? _hasProvenTask;
+    private bool? _hasMetMinRunTime;
     private bool? _keepsOldTasks;
 
     /// <summary>Null if no update is in progress, or it replaces no task, or version 0.1 began it.</summary>
@@ -131,7 +132,7 @@ internal sealed class UpdateProgress
     public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
         (_fallbacks is not null || _retries?.IsUnproven(successor) == true) && IsOutdated(old) && !StopsFirst(old);
 
-    /// <summary>The old task is restarted although it has a successor, which may be retried for minutes.</summary>
+    /// <summary>The old task is still restarted if it ends, because its successor may be retried for minutes.</summary>
     public bool OutlastsRetry(ServiceTask old, ServiceTask successor) =>
         _slotsDuringRetry is not null && AwaitsStability(old, successor);
 
@@ -139,9 +140,12 @@ internal sealed class UpdateProgress
     /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
     /// canary without a node may need the resources of the task beside it.
     /// </summary>
-    private bool AwaitsAnalysis(ServiceTask task) => _canaries is not null && (_canaries.Contains(task.SlotKey)
-        ? CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.IsRefused)
-        : _hasAllCanaries);
+    private bool AwaitsAnalysis(ServiceTask task)
+    {
+        if (_canaries is null || !_canaries.Contains(task.SlotKey))
+            return _hasAllCanaries; // false without an analysis
+        return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.IsRefused);
+    }
 
     /// <summary>The current replacements of the leaving tasks, keyed by <see cref="SlotOf"/>.</summary>
     public Dictionary<TaskSlot, ServiceTask> Successors()
@@ -174,8 +178,8 @@ internal sealed class UpdateProgress
         _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.Served(_plan.State, _service));
 
     /// <summary>
-    /// The canaries would replace every task, as with a single replica. The old tasks then stay until the promotion,
-    /// to serve the other requests and to be compared with, even if the service is scaled up meanwhile.
+    /// With <see cref="KeepsOldTasks"/>, as for a single replica, the old task stays until the promotion. It serves the
+    /// other requests and is the baseline of the analysis, even if the service is scaled up meanwhile.
     /// </summary>
     public bool StaysBesideCanary(ServiceTask task) =>
         task.Eviction is null && CanRunBesideCanary(task) && !IsMisplaced(task);
@@ -197,12 +201,13 @@ internal sealed class UpdateProgress
         return isBesideOldTask ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey;
     }
 
-    /// <summary>The task has the pre-update template, so it wins over one of a failed or superseded update.</summary>
+    /// <summary>Of two tasks in a slot, one with the pre-update template is kept: it is known to work.</summary>
     public bool IsProven(ServiceTask task) =>
         _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
         && (MinReadyPeriods.AppliesTo(_service.Spec)
             || (CanarySplit.IsCanaryStage(_service) && CanarySplit.IsRequested(_service.Spec)));
 
+    /// <summary>A traffic split or an analysis needs old tasks, but the canaries would take every slot.</summary>
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
         && CanarySplit.IsRequested(_service.Spec) && !ExclusiveServices.IsOnePerSlot(_service.Spec)
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
@@ -233,7 +238,7 @@ internal sealed class UpdateProgress
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>
         IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
 
-    /// <summary>The task may be waiting for a lower slot, so that slot's update must not wait for the task.</summary>
+    /// <summary>In an ordered start (as in a StatefulSet) it waits for lower slots, which must not await it.</summary>
     public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
 
     /// <summary>The update of the task's slot is still in progress, and counts against the parallelism.</summary>
@@ -246,12 +251,13 @@ internal sealed class UpdateProgress
             return true;
         if (_fallbacks?.AllowsNextSlot(task.SlotKey) == false)
             return true;
-        var delay = Policy.Delay >= MinRunTime || _fallbacks is not null || HasProvenTask ? Policy.Delay : MinRunTime;
+        var needsMinRunTime = Policy.Delay < MinRunTime && _fallbacks is null && !HasMetMinRunTime;
+        var delay = needsMinRunTime ? MinRunTime : Policy.Delay;
         return IsNew(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
     }
 
     /// <summary>A new task has run long enough, or no update runs, or the monitor period is shorter.</summary>
-    private bool HasProvenTask => _hasProvenTask ??= _status is not { State: UpdateState.Updating }
+    private bool HasMetMinRunTime => _hasMetMinRunTime ??= _status is not { State: UpdateState.Updating }
         || Monitor < MinRunTime || _plan.Active.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
             && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now);
 
@@ -319,7 +325,7 @@ internal sealed class UpdateProgress
         if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status.Slots)
         {
             var lastFailed = LastOf(failed);
-            // Members that refuse peers with other settings never become ready one at a time.
+            // Database cluster members that reject peers with other settings never become ready one at a time.
             var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
                 && !DatabasePeers.OthersOf(_plan.State, _service).IsEmpty;
             return $"due to failure or early termination of task {lastFailed.Id}{Reason(lastFailed)}"
@@ -341,6 +347,7 @@ internal sealed class UpdateProgress
     private ServiceTask[] Failed() =>
         [.. _plan.Active.Where(task => FailureAt(task) is not null).DistinctBy(task => task.SlotKey)];
 
+    /// <summary>The task whose error is reported: that of the latest failure, which may have been replaced.</summary>
     private ServiceTask LastOf(ServiceTask[] failed)
     {
         var task = failed.MaxBy(FailureAt)!;
@@ -377,12 +384,12 @@ internal sealed class UpdateProgress
         if (_status is not { IsInProgress: true })
             return null;
         if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
-            return null;
+            return null; // the analysis promotes or rolls back
         if (_retries is { IsRetrying: true } || _missingNode is not null)
             return null;
         if (_status.Canary == 0 && _plan.Active.Any(IsExcludedByUpdate))
-            return null;
-        var isUnverified = _plan.State.AwaitsVerification(_service);
+            return null; // a global task must first leave a node that the new spec excludes
+        var isUnverified = _plan.State.AwaitsVerification(_service); // scaled to zero: the template has not run
         if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
             return null; // the autoscaler starts a task
         // If the policy tolerates failures, slots whose new task has failed do not delay the completion.
@@ -432,6 +439,7 @@ internal sealed class UpdateProgress
     /// <summary>The task was created after the update began.</summary>
     private bool IsNew(ServiceTask task) => _startedAt is { } began && task.Meta.CreatedAt >= began;
 
+    /// <summary>The task ended or restarted within the monitor period, or missed the deadline to be ready.</summary>
     private bool HasFailed(ServiceTask task)
     {
         if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)

@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Resolves a volume name to its current copy for standalone containers. A copy is the volume on one node. A bound
-/// copy is the only one for its name; a stale copy has been replaced. Pure.
+/// Resolves a volume name for <c>docker run -v</c>. A copy is the named volume on one node. A name has one bound copy
+/// (like a bound local PersistentVolume), or independent per-node copies. A replaced copy is stale, not active. Pure.
 /// </summary>
 public static class CurrentCopies
 {
@@ -20,30 +20,30 @@ public static class CurrentCopies
     /// <summary>The engine volume that a container on this node mounts for the name, or why it may not.</summary>
     public static ResolvedVolume On(StateSnapshot state, NodeId node, string name)
     {
-        var rows = RowsOf(state, name).ToArray();
-        var inventory = state.Node(node)?.Description.Volumes;
+        var copies = RowsOf(state, name).ToArray();
         var unchanged = new ResolvedVolume { Name = name, EngineName = name };
+        // After a cluster restore, the state may lack copies until the nodes have reported their volumes.
         if (PendingReports.IsAwaited(state.Node(node)))
             return unchanged with { Refusal = PendingReports.TextOf(state.Node(node)!) };
-        var pending = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
-        if (Array.Find(rows, copy => copy.IsActive && copy.NodeId == node) is { } own)
-            return unchanged with { EngineName = own.EngineName, Refusal = pending ?? RefusalFor(state, own) };
-        // A volume that a user created on this node is not a copy, although it has the same name.
-        var hasOldCopy = rows.Any(copy => copy.NodeId == node && copy.EngineName == name);
-        if (!hasOldCopy && inventory?.Find(name) is { Id.Length: 0, Identity: null })
-            return unchanged;
+        var restoreWait = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
+        if (Array.Find(copies, copy => copy.IsActive && copy.NodeId == node) is { } own)
+            return unchanged with { EngineName = own.EngineName, Refusal = restoreWait ?? RefusalFor(state, own) };
+        var wouldMountStaleCopy = copies.Any(copy => copy.NodeId == node && copy.EngineName == name);
+        var isUserVolume = state.Node(node)?.Description.Volumes?.Find(name) is { Id.Length: 0, Identity: null };
+        if (!wouldMountStaleCopy && isUserVolume)
+            return unchanged; // created through Docker: not a copy, although it has the same name
         // The engine would create an empty volume, although an unreported node may have the data.
-        if (rows.Length == 0)
-            return unchanged with { Refusal = pending ?? "" };
+        if (copies.Length == 0)
+            return unchanged with { Refusal = restoreWait ?? "" };
         var current = Of(state, name);
-        if (!hasOldCopy && current is [{ IsPerNode: true }, ..])
+        if (!wouldMountStaleCopy && current is [{ IsPerNode: true }, ..])
             return unchanged;
         return unchanged with
         {
             Refusal = current is [var first, ..]
                 ? $"the current copy of volume {name} is on node {first.Hostname}"
                 : $"volume {name} has no current copy: start its service, or return to a stale copy with "
-                    + $"swarmnet volume reset --node {rows[0].Hostname} {EngineNames.Arguments(name)}",
+                    + $"swarmnet volume reset --node {copies[0].Hostname} {EngineNames.Arguments(name)}",
         };
     }
 
@@ -74,7 +74,7 @@ public static class CurrentCopies
         state.Volumes.StartingWith($"{name}/").Select(row => row.Value)
             .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
 
-    /// <summary>A new copy is labelled only once an inventory has listed it.</summary>
+    /// <summary>The label check excludes a new copy, which its node has not reported yet.</summary>
     private static bool IsDeleted(StateSnapshot state, Volume copy) =>
         copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
         && state.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName) is null;

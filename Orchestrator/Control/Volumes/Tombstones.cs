@@ -4,15 +4,15 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Records the removal of a volume name for nodes that may have copies that a restored state lacks.
-/// <see cref="VolumeRecovery"/> removes those copies when their node reports them. A copy is the volume on one node.
-/// Generations are timestamps that order the copies and removals of a name. Pure.
+/// After a cluster restore, a node may have a copy of a volume (its data on that node) that the state lacks. Removing
+/// the volume leaves a tombstone for that node, so that <see cref="VolumeRecovery"/> removes the copy once the node
+/// reports it. A generation is a timestamp that orders the copies and removals of a volume. Pure.
 /// </summary>
 internal static class Tombstones
 {
     /// <summary>Adds a tombstone for each node that may have such a copy.</summary>
     /// <param name="requestId">a unique ID for this removal</param>
-    /// <returns>conditions for the same transaction as the draft's changes</returns>
+    /// <returns>preconditions on those nodes, to commit together with the draft's changes</returns>
     public static Change[] Add(
         StateSnapshot state, VolumeDraft draft, string name, string requestId, DateTimeOffset now)
     {
@@ -35,7 +35,7 @@ internal static class Tombstones
         return [.. nodes.Select(Change.Require)];
     }
 
-    /// <returns>the latest removal of the name after the copy's last change; null if there is none</returns>
+    /// <returns>the volume's latest tombstone that is newer than the copy; null if there is none</returns>
     public static Volume? Covering(VolumeDraft draft, Volume copy) => draft.CopiesOf(copy.Name)
         .Where(row => row.IsTombstone && row.Generation > copy.Generation).MaxBy(row => row.Generation);
 

@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Usage;
 
 /// <summary>
-/// Measures the running tasks. The runtime is called once for each container, to find it in the kernel's files. Only a
-/// container that cannot be found there is measured by the runtime, at a limited rate. One caller at a time.
+/// Measures the running tasks from their cgroups and /proc. The runtime is called once for each container, for its PID.
+/// Only a container that is not found in those files needs the runtime's rate-limited stats call. One caller at a time.
 /// </summary>
 internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, TimeProvider time)
 {
@@ -152,7 +152,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         /// <summary>From the runtime, until the container has been looked up in the kernel's files.</summary>
         public int Pid { get; set; }
 
-        /// <summary>The kernel's files do not show the container.</summary>
+        /// <summary>The container was not found in the cgroup and /proc files, so the runtime measures it.</summary>
         public bool IsHidden { get; set; }
 
         public TimeSpan CalledAt { get; set; } = TimeSpan.MinValue;

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Volumes;
 
-/// <summary>Finds the <see cref="TaskStatus.ImageVolumes"/> of a task's main container and sidecars. Pure.</summary>
+/// <summary>Finds the <c>VOLUME</c> paths of a task's images that have no mount, and so lose data. Pure.</summary>
 internal static class UncoveredVolumes
 {
     public static ImmutableArray<string> Of(TaskRecord task, InspectResult.Seen seen)

@@ -20,7 +20,7 @@ internal sealed class ReadRounds(RaftState state)
         if (_waiting.Count + _inFlight.Count < state.Options.MaxPendingReads)
             _waiting.Add(read);
         else
-            Reply(read);
+            Reply(read); // index 0 rejects the read
     }
 
     /// <summary>Starts one round for all waiting reads.</summary>

@@ -2,7 +2,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A random-access reader for a <see cref="SealedFile"/>.</summary>
+/// <summary>Decrypts any range of a <see cref="SealedFile"/>, which consists of authenticated 64 KiB frames.</summary>
 internal sealed class SealedReader : IDisposable
 {
     private readonly FileWindow _window;

@@ -10,8 +10,8 @@ using Orchestrator.Client.Specs;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Moves services from Docker Swarm to swarmnet. Each step is complete for all services before the next one. A claim
-/// marks this command as the only one that may change a Swarm service. A binding ties a volume or path to its node.
+/// Moves services from Docker Swarm (<c>import.Old</c>) to swarmnet, finishing each step for all services before the
+/// next. A claim is this command's lock on a Swarm service, stored in a label. Binding pins data to its node.
 /// </summary>
 internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
 {
@@ -47,16 +47,17 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         {
             if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
+            // Hold is a constraint that no node meets, so Swarm stops the tasks.
             await import.Old.ClaimAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.Hold]), ct);
         }
         await import.WaitAsync("Swarm's containers to end", async token =>
         {
             await import.Old.RequireClaimsAsync(plan.Services.Select(move => move.Old), token);
-            // Tasks first: a container cannot start after its task has ended.
+            // Reads the tasks before the containers: a container cannot start after its task has ended.
             var old = await import.Old.ReadTasksAsync(token);
             return plan.OldLeftovers(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
         }, ct);
-        // Only the rollback of a service with per-slot data pauses nodes. Another stack may still need its pauses.
+        // Resumes the nodes that a rollback paused. It does so only for per-slot data; other stacks may need theirs.
         if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
             await import.Old.PauseOnlyAsync([], ct);
     }
@@ -98,14 +99,14 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         }
     }
 
-    /// <summary>Also makes the previous spec a stopped one: <c>docker service rollback</c> starts nothing.</summary>
+    /// <summary>Also overwrites Swarm's PreviousSpec, so that <c>docker service rollback</c> starts nothing.</summary>
     private async Task StorePhaseAsync(CutoverPhase phase, CancellationToken ct)
     {
         foreach (var move in plan.Services)
             await import.Old.ChangeClaimedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
     }
 
-    /// <summary>A service that did not run in Swarm is not expected to run now.</summary>
+    /// <summary>Waits until the services that ran in Swarm have converged and published their ports.</summary>
     private async Task WatchAsync(CancellationToken ct)
     {
         var running = plan.Services.Where(move => move.Record.Running > 0).Select(move => move.Old).ToList();

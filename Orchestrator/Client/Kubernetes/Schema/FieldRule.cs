@@ -16,10 +16,7 @@ internal enum FieldSupport
 /// <param name="Note">for the manual, and the text of the warning or error</param>
 internal sealed record FieldRule(string Name, FieldSupport Support, string Note)
 {
-    /// <summary>
-    /// The type of a translated field: <c>text</c>, <c>int</c>, <c>bool</c>, <c>map</c>, an enumeration <c>A|B</c>, a
-    /// type name, or a list <c>[T]</c>.
-    /// </summary>
+    /// <summary>If translated: text, int, bool, map, an enumeration A|B, a type name, or a list [T].</summary>
     public string Type { get; init; } = "";
 
     public bool IsRequired { get; init; }

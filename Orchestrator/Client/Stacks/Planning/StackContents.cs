@@ -21,7 +21,7 @@ internal sealed class StackContents
     public StackContents(Section root, string kind, StackNaming naming, ProjectSources project)
     {
         (_kind, _project) = (kind, project);
-        // The managers reject names that differ only in case.
+        // The managers reject names that differ only in case. Only external objects (no Request) may share a name.
         var keys = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (key, content) in root.Children(kind))
         {

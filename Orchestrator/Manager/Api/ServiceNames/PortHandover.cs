@@ -5,13 +5,13 @@ using Orchestrator.Manager.Api.Common;
 namespace Orchestrator.Manager.Api.ServiceNames;
 
 /// <summary>
-/// Moves the published ports of a service name (a Kubernetes Service) in the transaction that switches it to another
-/// workload, so that they are never closed and keep their numbers. Only the allocation moves: the deployment then
-/// updates both specs, in any order. Pure.
+/// Moves the published ports of a Kubernetes Service (a <see cref="ServiceNameRecord"/>) in the transaction that points
+/// it at another workload, so that they are never closed and keep their numbers. Only the allocated ports move: the
+/// deployment then updates the specs of both workloads, in any order. Pure.
 /// </summary>
 internal static class PortHandover
 {
-    /// <param name="state">the view of the name's namespace</param>
+    /// <param name="state">restricted to the Service's namespace</param>
     public static ImmutableArray<Change> Of(
         StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, DateTimeOffset now)
     {
@@ -22,7 +22,7 @@ internal static class PortHandover
         var portName = SlotTargets.PortNameOf(next.Services[0]) ?? next.Name;
         foreach (var port in next.Ports)
         {
-            // Explicitly numbered ports move first. Number 0 requests a port that the managers assign.
+            // Ports with explicit numbers move first. Number 0 requests an assigned one, like an automatic nodePort.
             var moved = kept.RemoveAll(
                 config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
             if (Publishes(next, 0, port)
@@ -54,7 +54,10 @@ internal static class PortHandover
         name.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
             .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
-    /// <summary>The port whose number the managers assigned, unless another Service of the workload uses it.</summary>
+    /// <summary>
+    /// Finds an allocated port that is not in the workload's spec, so that the managers assigned its number. A port
+    /// named after this Service is its own. An unnamed or per-pod port moves only if no other Service needs it.
+    /// </summary>
     private static PortConfig? AssignedPort(
         StateSnapshot state, ServiceNameRecord name, Service workload, MappedPort port)
     {

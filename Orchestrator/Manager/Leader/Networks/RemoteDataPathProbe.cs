@@ -3,7 +3,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Networks;
 
-/// <summary>Probes data paths from other nodes. A leader that runs no tasks may have no router to probe from.</summary>
+/// <summary>Has other nodes ping nodes over the overlay network, which a leader without tasks may not be on.</summary>
 internal sealed class RemoteDataPathProbe(INodeStreams streams, TimeProvider time)
 {
     /// <summary>More than one, so that a prober's own fault does not withdraw the routes to a working node.</summary>

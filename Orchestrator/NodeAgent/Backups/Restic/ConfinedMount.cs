@@ -29,10 +29,7 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : ID
         return handle is null ? null : new ConfinedMount(program, handle);
     }
 
-    /// <summary>
-    /// The arguments to put before a command to run it in the namespace. nsenter's own <c>--wd</c> would open the
-    /// working directory outside of the namespace.
-    /// </summary>
+    /// <summary>A command prefix that enters the namespace. nsenter's --wd would open the directory outside.</summary>
     public string[] Prefix(string workingDirectory) =>
     [
         nsenter, $"--mount=/proc/{Environment.ProcessId}/fd/{mountNs.DangerousGetHandle()}", "--",

@@ -67,7 +67,7 @@ internal static class HostDns
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            return new DnsConfig(); // the helper reads the same files, and logs the error
+            return new DnsConfig(); // the process that serves DNS reads the same files, and logs the error
         }
     }
 }

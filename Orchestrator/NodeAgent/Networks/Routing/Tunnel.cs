@@ -64,8 +64,8 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             route replace local default dev {settings.TunnelDevice} table {RoutingTable}
             """, ct);
 
-        // Delivers untranslated packets after a firewall reload has removed our table. systemd-networkd deletes foreign
-        // rules unless they have this protocol.
+        // This routing rule still delivers packets after a firewall reload has removed the nftables rules below, which
+        // translate their addresses. systemd-networkd deletes foreign rules unless their protocol is "kernel".
         if (!await HasRuleAsync(family, ct))
             await IpAsync(family, $"rule add {Rule} protocol kernel", ct);
         await programs.RunAsync(
@@ -78,7 +78,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             "", ct);
     }
 
-    /// <summary>Removes the address and routes of version 0.3. The router must no longer send to them.</summary>
+    /// <summary>Removes the address and routes of version 0.3, once overlay traffic no longer uses them.</summary>
     internal async Task RemoveLegacyAsync(CancellationToken ct)
     {
         if (_legacy is null)

@@ -296,10 +296,7 @@ public sealed class DockerRuntime(
         }
     }
 
-    /// <summary>
-    /// Refreshed rarely, because each change updates the node on all managers. Failures are ignored: the engine may
-    /// still be able to run tasks.
-    /// </summary>
+    /// <summary>Refreshed rarely, because each change updates the node on all managers.</summary>
     private async Task<ImmutableArray<string>> GetImagesAsync(CancellationToken ct)
     {
         if (_imagesReadAt is { } read && time.GetElapsedTime(read) < ImagesInterval)
@@ -311,7 +308,7 @@ public sealed class DockerRuntime(
         }
         catch (RuntimeException)
         {
-            // Keep the previous list.
+            // The previous list stays: the engine may still be able to run tasks.
         }
         return _images;
     }

@@ -5,10 +5,7 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Wraps Docker.DotNet's client for one engine. Adds API version negotiation, a timeout for every call, and actionable
-/// errors.
-/// </summary>
+/// <summary>Wraps Docker.DotNet. Adds API version negotiation, a timeout on every call and actionable errors.</summary>
 public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : IDisposable
 {
     /// <summary>Engine 20.10: the oldest that is tested.</summary>
@@ -41,9 +38,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         _streams.Dispose();
     }
 
-    /// <exception cref="RuntimeException">
-    /// the call timed out, or the engine rejected it: see <see cref="EngineFailures.Status"/>
-    /// </exception>
+    /// <exception cref="RuntimeException">timed out, or rejected: see <see cref="EngineFailures.Status"/></exception>
     internal Task<T> RequestAsync<T>(Func<IDockerClient, CancellationToken, Task<T>> call, CancellationToken ct) =>
         RequestAsync(call, TimeSpan.Zero, ct);
 

@@ -6,10 +6,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Manages the cluster's networks in the engine. They are created for tasks and standalone containers, identified by
-/// their labels, and removed when unused.
-/// </summary>
+/// <summary>Creates the cluster's networks in the engine, finds them by label, and removes unused ones.</summary>
 internal sealed partial class EngineNetworks(EngineClient client, ClusterId cluster, ILogger log)
 {
     /// <summary>The driver of overlay networks; its socket is <c>/run/docker/plugins/swarmnet.sock</c>.</summary>

@@ -5,12 +5,12 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>A mount of a named volume whose directory this daemon can reach.</summary>
 /// <param name="NeedsMode">the volume is new, and must become world-writable</param>
-/// <param name="NeedsGroup">the volume must be owned by the task's file system group</param>
+/// <param name="NeedsGroup">the volume must be owned by the task's fsGroup</param>
 internal sealed record HostVolume(Mount Mount, string Directory, bool NeedsMode, bool NeedsGroup = false);
 
 /// <summary>
-/// Sets the group and the mode of a task's volumes through their directories on the host. It makes no call for a task
-/// that needs neither these nor a subpath.
+/// Applies Kubernetes' fsGroup and the world-writable mode to a task's volumes, through their directories on the host.
+/// It makes no engine call for a task that needs neither these nor a subpath.
 /// </summary>
 internal sealed class VolumeSetup(EngineClient client)
 {
@@ -19,7 +19,7 @@ internal sealed class VolumeSetup(EngineClient client)
     public static bool IsNeeded(RuntimeTask task) => task.Container.Mounts.Any(mount => IsNeeded(task, mount));
 
     /// <summary>Runs before the container is created. Creates missing volumes, as the engine would.</summary>
-    /// <returns>the volumes to set up; without those of plugins or with driver options, which are not mounted</returns>
+    /// <returns>the volumes to set up; omits those of plugins or with driver options: they are unmounted</returns>
     /// <exception cref="RuntimeException">Rejected: a directory that must be changed is inaccessible</exception>
     public async Task<ImmutableArray<HostVolume>> LocateAsync(RuntimeTask task, CancellationToken ct)
     {

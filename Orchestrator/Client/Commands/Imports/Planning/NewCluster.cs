@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>The state of the swarmnet cluster and of its nodes' Docker engines.</summary>
+/// <summary>The target of an import from Docker Swarm: the swarmnet cluster and its nodes' Docker engines.</summary>
 internal sealed record NewCluster
 {
     public SwarmDto Swarm { get; init; } = new();
@@ -40,13 +40,13 @@ internal sealed record NewCluster
         copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused or VolumeCopyDto.Missing;
 }
 
-/// <summary>The live containers of both systems.</summary>
+/// <summary>The live containers on the hosts, of both Docker Swarm and swarmnet.</summary>
 /// <param name="Reachable">host names of the swarmnet nodes whose engine responded</param>
 internal sealed record HostContainers(IReadOnlySet<string> Reachable, IReadOnlyList<HostContainer> Containers);
 
 internal sealed record HostContainer(string Host, string Id, string Name)
 {
-    /// <summary>In the system that owns it, as is <see cref="NodeId"/>; empty for a standalone container.</summary>
+    /// <summary>An ID of Swarm or of swarmnet, as is <see cref="NodeId"/>; empty for a standalone container.</summary>
     public string ServiceId { get; init; } = "";
 
     public string NodeId { get; init; } = "";

@@ -2,14 +2,14 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>The rollback of one service to Swarm. Held tasks have the constraint that stopped it there.</summary>
+/// <summary>The rollback of one service to Swarm. A held task has the constraint that stopped the service.</summary>
 /// <param name="Record">updated with the nodes that have the data now</param>
 /// <param name="IsPerSlot">each slot has its own data, on more than one node</param>
 internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool IsPerSlot)
 {
     public IReadOnlyList<string> Nodes => [.. Record.SlotNodes.Where(node => node.Length > 0).Distinct()];
 
-    /// <summary>Keeps Swarm from starting two replicas on one node's copy while another node cannot take one.</summary>
+    /// <summary>Swarm's MaxReplicas. Keeps two replicas off one node's volume while another node is unusable.</summary>
     public int? PerNode => !IsPerSlot && Nodes.Count > 1 && Nodes.Count == Record.SlotNodes.Length ? 1 : null;
 
     /// <summary>Pins the tasks to the nodes with their data. Swarm's constraints have no "in" operator.</summary>
@@ -57,8 +57,9 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
 }
 
 /// <summary>
-/// Plans a rollback to Swarm, from any phase of a cutover or of an earlier rollback. It finds the swarmnet services to
-/// remove, and the node that has each slot's data now. A unit is a stack, or a service outside a stack.
+/// Plans a rollback from swarmnet (New) to Docker Swarm (Old), from any phase of a migration (cutover) or of an earlier
+/// rollback. It finds the swarmnet services to remove, and the node that has each slot's data now. A unit is a stack,
+/// or a service outside a stack. A leftover is a task or container that may still be writing data.
 /// </summary>
 internal sealed class SwarmRollbackPlan
 {
@@ -76,7 +77,7 @@ internal sealed class SwarmRollbackPlan
         ];
         Findings.AddRange(state.OtherClusters(cutOver));
         foreach (var service in cutOver)
-            Add(service);
+            AddStep(service);
         foreach (var added in Removed.Where(item => cutOver.TrueForAll(old => state.New.Service(old.Name) != item)))
             Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
                 "it was added in swarmnet, and is removed with its stack"));
@@ -135,6 +136,7 @@ internal sealed class SwarmRollbackPlan
     private string? HostOf(string? newId) =>
         _state.New.Nodes.FirstOrDefault(node => node.Id == newId)?.Description.Hostname;
 
+    /// <summary>Reports the units that would stay in swarmnet, but share a network, name or data with these.</summary>
     private void AddLinkFindings()
     {
         foreach (var link in UnitLinks.Of(_state))
@@ -147,11 +149,11 @@ internal sealed class SwarmRollbackPlan
             }
     }
 
-    private void Add(OldService service)
+    private void AddStep(OldService service)
     {
         var (record, imported) = (service.Record!, _state.New.Service(service.Name));
         record = record with { Removed = [.. record.Removed.Union(Removed.Select(item => item.Id))] };
-        if (record.HasLeftSwarm || imported is not null)
+        if (record.HasLeftSwarm || imported is not null) // otherwise swarmnet has not touched the data
         {
             var slotNodes = service.Slots.Select(slot => DataNodeOf(service, slot, imported)).ToImmutableArray();
             record = record with
@@ -245,6 +247,7 @@ internal sealed class SwarmRollbackPlan
         return current.Select(copy => copy.Node);
     }
 
+    /// <summary>Records a finding that prevents the rollback, and returns an empty node id.</summary>
     private string Block(string subject, string text)
     {
         Findings.Add(ImportFinding.Blocker(subject, text));

@@ -6,9 +6,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// The volumes, uploads and bind mounts that earlier deployments created for a stack's project paths: sources that are
-/// relative to the Compose file. A path's name is its relative form, such as <c>./data</c>. An upload is a secret that
-/// contains a path's local files. A binding is the cluster's record of the node that has a bind mount's data.
+/// How earlier deployments provided a stack's project paths (mount sources relative to the Compose file): as a volume,
+/// a bind mount, or an upload (a secret with the local files). A binding records the node with a bind mount's data.
+/// A <c>name</c> parameter is a path's relative form, such as <c>./data</c>; <see cref="PathNames"/> encodes it.
 /// </summary>
 internal sealed class DeployedPaths(
     string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
@@ -124,10 +124,11 @@ internal sealed class DeployedPaths(
             let inside = wanted[path.Key].Where(use => use.Name == spec.Name)
                 .Select(use => PathNames.Within(use.Target!, mount.Target!)).OfType<string>()
             from name in PathNames.WithParents(path.Value).Union(inside.Select(rest => Path.Join(path.Value, rest)))
-            let end = SuffixOf(name)
+            let suffix = SuffixOf(name)
             let isSameMount = name == path.Value && wanted[path.Key].Contains((spec.Name, mount.Target))
-            where mount.Source!.TrimEnd('/').EndsWith(end, StringComparison.Ordinal) && (isSameMount || end.Length > 0)
-            orderby isSameMount descending, end.Length descending
+            where mount.Source!.TrimEnd('/').EndsWith(suffix, StringComparison.Ordinal)
+            where isSameMount || suffix.Length > 0
+            orderby isSameMount descending, suffix.Length descending
             select name).FirstOrDefault();
     }
 
