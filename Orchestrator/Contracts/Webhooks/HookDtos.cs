@@ -26,9 +26,7 @@ public sealed record HookSpecDto
 {
     public string? Name { get; set; }
 
-    /// <summary>
-    /// <c>https://HOST/PATH</c>, <c>plugin://NAME</c>, or comma-separated <c>nats://</c> or <c>tls://</c> servers.
-    /// </summary>
+    /// <summary><c>https://HOST/PATH</c>, <c>plugin://NAME</c>, or comma-separated nats:// or tls:// URLs.</summary>
     public string? Url { get; set; }
 
     /// <summary>Patterns such as <c>task.failed</c> or <c>service.*</c>. An event must match one.</summary>
@@ -86,6 +84,7 @@ public sealed record HookCreateResponseDto
 /// <summary>The delivery of one event to a webhook.</summary>
 public sealed record HookDeliveryDto
 {
+    /// <summary>The event's cursor.</summary>
     public string Place { get; set; } = "";
 
     /// <summary><c>task.failed</c></summary>

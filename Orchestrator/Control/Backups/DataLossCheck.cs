@@ -1,33 +1,38 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Detects a database that was deleted and initialized again, whose volume still has files, by comparison with the
-/// last backup or restore. The volume then gets a new lineage, the ID of its data. Pure.
+/// Keeps a wiped and reinitialized database from being saved as a good backup. Sets the thresholds by which a backup
+/// detects this, from the last backup or restore of the same lineage (the ID of a volume's data). Pure.
 /// </summary>
 internal static class DataLossCheck
 {
     /// <summary>Adds the detection thresholds to a request that reads the volume while its tasks run.</summary>
+    /// <param name="copy">the volume's data on the node that runs the backup</param>
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
-        var isInGroup = run.Group.Length > 0;
-        if (run.AcceptsData || run.Lineage != copy.Lineage
-            || (isInGroup && node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) != true))
+        var isInGroup = run.Group.Length > 0; // several volumes are saved together
+        var nodeChecksGroups = node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) == true;
+        if (run.AcceptsData || run.Lineage != copy.Lineage || (isInGroup && !nodeChecksGroups))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
             .Where(past => past.Phase == BackupPhase.Succeeded && (past.BytesDone > 0 || past.AcceptsData))
             .MaxBy(past => past.PhaseStartedAt);
         if (last is not { BytesDone: > 0 } || last.Lineage != copy.Lineage)
-            return request;
-        // A move recreates all files, and so does a replica (run.Replica) that copies its data from the others.
-        if (run.Replica is null && copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
+            return request; // there is no earlier data to compare with
+
+        // By age: all files are newer than the last run. That is normal after a move, which creates a new copy, and
+        // for a database replica, which may fetch its data from the others.
+        var isSameCopy = copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt);
+        if (run.Replica is null && isSameCopy)
             request = request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) };
-        // A cache that is rebuilt at each start would invalidate all volumes saved with it, so it must have halved too.
+
+        // In a group, the data must also have halved: a cache that each start rebuilds would fail all its volumes.
         if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
-        // Also after a change of the command, since the new one may fail without an exit code.
-        var isComparable = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty;
-        return isComparable ? request with { MinDumpBytes = last.BytesDone / 2 } : request;
+        // A dump must not have halved, even if the dump command has changed, since the new one may fail silently.
+        var areBothDumps = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty;
+        return areBothDumps ? request with { MinDumpBytes = last.BytesDone / 2 } : request;
     }
 
     /// <summary>For a database in one file, such as SQLite. Small state files vary too much in size.</summary>

@@ -20,7 +20,10 @@ public sealed class StepCall(BackupRepository repository, ResticStreamRequest re
     public ResticResult Result { get; set; } = new();
 }
 
-/// <summary>The restic requests (the step) of a backup's or restore's phase. Pure; one instance per attempt.</summary>
+/// <summary>
+/// Plans a step: the restic requests of one phase of a backup or restore. Volumes that are saved together form a group,
+/// with one run each. A copy is a volume's data on one node. Pure; one instance per attempt.
+/// </summary>
 public sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
@@ -28,7 +31,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>Bounds a request. The next backup removes more.</summary>
+    /// <summary>Snapshots per <c>restic forget</c>. The next backup removes more.</summary>
     private const int MaxForgotten = 500;
 
     private static readonly TimeSpan StoppedStallTimeout = TimeSpan.FromMinutes(2);
@@ -67,18 +70,21 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         StallLimit = operation is ResticOperation.List or ResticOperation.Prepare ? ListTimeout : StallTimeout,
     };
 
+    private ResticOperation TransferOperation => (run.Phase, SnapshotNames.KindOf(run)) switch
+    {
+        (BackupPhase.Precopying, _) => ResticOperation.Precopy,
+        (BackupPhase.Saving, SnapshotNames.Stop) => ResticOperation.BackUpStopped,
+        (BackupPhase.Saving, SnapshotNames.Live) => ResticOperation.BackUpLive,
+        (BackupPhase.Saving, _) => ResticOperation.BackUpStream,
+        (BackupPhase.Restoring, _) => run.CopiesFiles ? ResticOperation.CopyVolume : ResticOperation.RestoreFiles,
+        (BackupPhase.Importing, _) => ResticOperation.RestoreStream,
+        _ => throw new UnreachableException(),
+    };
+
+    /// <summary>Saves or restores the data. Loading a dump in place first dumps the current data, for undo.</summary>
     private IEnumerable<StepCall> Transfer()
     {
-        var operation = (run.Phase, SnapshotNames.KindOf(run)) switch
-        {
-            (BackupPhase.Precopying, _) => ResticOperation.Precopy,
-            (BackupPhase.Saving, SnapshotNames.Stop) => ResticOperation.BackUpStopped,
-            (BackupPhase.Saving, SnapshotNames.Live) => ResticOperation.BackUpLive,
-            (BackupPhase.Saving, _) => ResticOperation.BackUpStream,
-            (BackupPhase.Restoring, _) => run.CopiesFiles ? ResticOperation.CopyVolume : ResticOperation.RestoreFiles,
-            (BackupPhase.Importing, _) => ResticOperation.RestoreStream,
-            _ => throw new UnreachableException(),
-        };
+        var operation = TransferOperation;
         var copy = run.IsCluster ? null : Copy;
         var request = Request(operation, run.IsRestore ? run.Source : run.Volume) with
         {
@@ -176,6 +182,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     {
         if (!_runs.All(entry => BackupPlanner.MayPrune(state, entry)))
             throw StorageException.Conflict("a restore is reading the repository");
+        // Snapshots are listed only to apply a retention, or to detect that a volume has become empty.
         if (_runs.Any(entry => !entry.Settings.Retention.KeepsAll || entry.BytesDone == 0))
             foreach (var call in ListGroup(ResticOperation.List).Concat(ListPartners()))
                 yield return call;
@@ -205,12 +212,12 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     {
         var request =
             Request(ResticOperation.Prune, entry.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
-        // A node whose clock is behind does not date the new snapshot as the newest.
+        // Never expire the new snapshot, which looks old if the node's clock is behind.
         var expired = retention.Expired(entry.Volume).Where(item => !SnapshotNames.BelongsTo(item, entry));
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxForgotten).Select(item => item.Id)] };
-        // Version 0.3 only runs restic's own retention, which knows no sets, data identities or minimum age.
+        // Version 0.3 only has restic's own retention, which ignores groups, wiped volumes and the minimum age.
         if (expired.Any())
             Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
         return request;

@@ -3,14 +3,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Keeps the earlier route paths for old tasks, since an update may change paths and program. Pure.</summary>
+/// <summary>Keeps the HTTP paths of an earlier revision routed, since its tasks may not serve new ones. Pure.</summary>
 internal static class EarlierPaths
 {
     /// <summary>
-    /// Adds the routes that the current version has dropped. One that a later change has removed stays removed, as does
-    /// a host, which another namespace may take.
+    /// Adds the earlier routes that the update of the task template has dropped. A route stays removed if a later
+    /// update removed it, if it has a new owner, or if its whole host was dropped: another namespace may take that.
     /// </summary>
-    /// <param name="spec">derived from that of the service</param>
+    /// <param name="spec">the service's spec, as adjusted for routing so far</param>
     public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
     {
         var routes = GatewayOptions.RoutesOf(spec);
@@ -29,13 +29,13 @@ internal static class EarlierPaths
         };
     }
 
-    /// <summary>Restores where the gateway strips a route's prefix.</summary>
+    /// <summary>Restores the earlier strip-prefix option, both for the service and per route (scoped).</summary>
     public static ServiceSpec WithPrefixes(ServiceSpec spec, ServiceSpec earlier)
     {
         var option = GatewayOptions.StripPrefix;
         var isStripping = RouteOptions.Scoped.Of(spec).ToLookup(item => item.Option == option);
         var old = RouteOptions.Scoped.Of(earlier).Where(item => item.Option == option).ToList();
-        // Without an earlier path, the option can only be meant for a new route.
+        // If no earlier route had a path, the option can only be meant for a new route.
         if (GatewayOptions.Domains.Of(earlier).All(route => route.Path.Length == 0)
             || (option.Of(spec) == option.Of(earlier) && isStripping[true].SequenceEqual(old)))
             return spec;

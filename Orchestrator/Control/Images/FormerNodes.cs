@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Images;
 
 /// <summary>
-/// Maintains <see cref="ServiceRevision.FormerNodes"/>. Scaling to zero deletes the tasks from which
-/// <see cref="PeerSources"/> would learn the nodes that have a service's images. Pure.
+/// Remembers the nodes that have run a service, so that other nodes can copy its images from them. Scaling to zero
+/// deletes the tasks from which <see cref="PeerSources"/> would otherwise learn this. Pure.
 /// </summary>
 internal static class FormerNodes
 {

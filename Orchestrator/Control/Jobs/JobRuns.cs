@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>Starts, ends and expires a job's runs, like the Jobs of a CronJob. An open run is active. Pure.</summary>
+/// <summary>Starts, ends and expires a job's runs, like a CronJob's Jobs. A run is open until it ends. Pure.</summary>
 public static class JobRuns
 {
     /// <summary>A run that is overdue by more than this was missed: there was no leader at its time.</summary>
@@ -28,10 +28,8 @@ public static class JobRuns
             : WithNewRun(job, service.TemplateRevision, now, dueAt: null);
     }
 
-    /// <summary>
-    /// A job runs again on a forced update, or, if it has no schedule, when its tasks' work changes.
-    /// Active runs adopt all other changes.
-    /// </summary>
+    /// <summary>Reruns a job on a forced update, or if it has no schedule and its task template changes.</summary>
+    /// <remarks>Active runs adopt all other changes.</remarks>
     /// <param name="old">the service before the change</param>
     /// <param name="template">the new template revision</param>
     public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong template, DateTimeOffset now)
@@ -73,6 +71,8 @@ public static class JobRuns
     private static bool IsForced(Service old, ServiceSpec spec) =>
         spec.Template.ForceUpdate != old.Spec.Template.ForceUpdate;
 
+    /// <summary>Ends finished runs, starts a due one, and deletes expired runs or the expired job.</summary>
+    /// <param name="history">the number of finished runs to keep; negative for unlimited</param>
     /// <returns>the changes to the service; empty if its runs are unchanged</returns>
     internal static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
     {
@@ -146,7 +146,6 @@ public static class JobRuns
         return WithNewRun(job, service.TemplateRevision, plan.Now, due);
     }
 
-    /// <summary>Derives the run's outcome from its tasks.</summary>
     private static JobRun Evaluate(TaskPlan plan, Service service, JobRun run)
     {
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
@@ -165,6 +164,7 @@ public static class JobRuns
         if (!isFinished)
         {
             var last = service.Job!.LastRun;
+            // An older run whose tasks only wait or retry is ended, so that runs do not pile up.
             if (run.Number == last || !StalledRuns.IsStalled(plan, run))
                 return run;
             return failures == 0

@@ -58,6 +58,7 @@ public static class PublishedPorts
     private static uint NumberFor(
         StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> kept, HashSet<PortKey> taken)
     {
+        // A port that leads to a single replica (slot) keeps its number only under the same name.
         var former = kept.FindIndex(old => old.Protocol == port.Protocol && old.Target == port.Target
             && (old.Name == port.Name || !(SlotTargets.IsSlotPort(old.Name) || SlotTargets.IsSlotPort(port.Name)))
             && !taken.Contains(PortKey.Of(old)));
@@ -86,7 +87,7 @@ public static class PublishedPorts
         StateSnapshot state, Service desired, PortConfig port, Dictionary<PortKey, Service> hostPorts)
     {
         if (port is not { Published: not 0, PublishedEnd: 0 })
-            return null;
+            return null; // a dynamic port, or a range of host ports
         if (OwnerOf(state, port) is { } owner && owner.Id != desired.Id)
             return InUse(desired, port, owner, "an ingress port");
         if (port.Mode != PublishMode.Ingress)

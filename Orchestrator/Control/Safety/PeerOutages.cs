@@ -6,15 +6,16 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// Decides whether a stop must wait for a peer in the same database cluster (<see cref="DatabasePeers"/>) to
-/// recover. Every wait has a timeout, because the services may in fact be unrelated. Pure.
+/// Decides whether a stop must wait for a peer to recover. Peers are services that seem to be replicas of one database
+/// (<see cref="DatabasePeers"/>). Every wait has a timeout, because they may in fact be unrelated. Pure.
 /// </summary>
 internal static class PeerOutages
 {
     /// <summary>The timeout, counted from a peer's last progress towards recovery, or from a drain's start.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
-    /// <param name="task">the task that is to stop; it belongs to a peer</param>
+    /// <summary>Waits only for a peer that has worked before, and that can recover before the task stops.</summary>
+    /// <param name="task">the task that is to stop; it belongs to another service of the same database</param>
     /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
     public static bool IsAwaited(
         StateSnapshot state, Service peer, ServiceTask task, Func<ServiceTask, bool> serves, DateTimeOffset now)
@@ -22,23 +23,22 @@ internal static class PeerOutages
         var tasks = state.TasksOf(peer.Id).Values.ToArray();
         var desired = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete);
         var isUpdating = IsReplacingTasks(state, peer);
-        // Without a health check, only the update's monitor period shows that the new version works.
+        // A ready peer delays the stop only while its new version is monitored: it may have no health check.
         if (Array.Find(desired, t => serves(t)) is { } ready)
             return isUpdating && ready.Revision == peer.TemplateRevision;
         var worked = Array.FindAll(tasks, HasWorked);
         if (worked.Length == 0 || Array.Exists(desired, t => CannotRecover(state, t, tasks)))
-            return false;
+            return false; // the peer never worked, or will not be restarted, or is in a crash loop
         if (isUpdating && StartGate.ReasonToWait(state, peer) is not null)
             return false; // the peer may be waiting for the service that is to stop
         var drainStart = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
         if (drainStart is not null && worked.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId)
-            return false; // the peer returns only after the drain
+            return false; // the peer is on the same drained node, so it returns only after the drain
         if (Array.Exists(desired, t => t.Suspension is not null))
             return true; // the backup, restore or move that suspended the task limits this wait
-        var lastProgress = LastProgressOf(state, worked, desired);
-        var deadline = ServiceOptions.UpdateDeadline.Of(peer.Spec);
-        var timeout = isUpdating && deadline > MaxWait ? deadline : MaxWait;
-        return now < lastProgress + timeout || now < drainStart + MaxWait;
+        var updateDeadline = ServiceOptions.UpdateDeadline.Of(peer.Spec);
+        var timeout = isUpdating && updateDeadline > MaxWait ? updateDeadline : MaxWait;
+        return now < LastProgressOf(state, worked, desired) + timeout || now < drainStart + MaxWait;
     }
 
     /// <summary>An update that broke a peer would probably break this one too, and so the quorum.</summary>
@@ -59,7 +59,7 @@ internal static class PeerOutages
         peer.UpdateStatus is { IsInProgress: true, From: { } from } && from != peer.TemplateRevision
         && !UpdateGate.IsBlocked(state, peer);
 
-    /// <summary>A start that follows an unsuccessful one does not count as progress.</summary>
+    /// <summary>The last change of a working task, or of a first replacement. Further retries do not count.</summary>
     private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] worked, ServiceTask[] desired)
     {
         var lastWorked = worked.Max(task => LastChangeOf(state, task));

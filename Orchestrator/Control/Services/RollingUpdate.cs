@@ -6,9 +6,10 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces running tasks that have an outdated template or must move to another node. The update policy limits the
-/// concurrent slots. A slot briefly has two tasks, and the old one stops only when its successor is prepared (has
-/// reached Docker's task state Ready), so a failed image pull stops no task. <see cref="SlotPhase"/> lists the cases.
+/// Replaces running tasks that have an outdated template or must move to another node. A slot (replica) briefly has two
+/// tasks: the old one stops only when its successor is prepared (Docker's task state Ready), so a failed image pull
+/// stops no task. The update policy limits the concurrent slots, and the availability gate must admit each stop, like a
+/// PodDisruptionBudget. <see cref="SlotPhase"/> explains each case.
 /// </summary>
 internal static class RollingUpdate
 {
@@ -33,16 +34,16 @@ internal static class RollingUpdate
         {
             switch (slot.Phase)
             {
-                case SlotPhase.Stranded:
+                case SlotPhase.Stranded: // must leave its node, so it stops without waiting for a successor
                     if (!TryStopStranded(plan, slot))
                         Withdraw(plan, slot.Successor);
                     else if (slot.Successor is null && !begun.Contains(slot.Key))
                         Begin(slot);
                     break;
-                case SlotPhase.AwaitsStandbys:
+                case SlotPhase.AwaitsStandbys: // a database's primary is replaced last
                     Withdraw(plan, slot.Successor);
                     break;
-                case SlotPhase.BlocksSuccessor:
+                case SlotPhase.BlocksSuccessor: // holds ports or reservations that the successor needs
                     StopForSuccessor(plan, progress, slot);
                     break;
                 case SlotPhase.HandsOver:
@@ -53,13 +54,13 @@ internal static class RollingUpdate
                         break;
                     Begin(slot);
                     allowance = allowance.After(slot, progress);
-                    if (slot.Phase == SlotPhase.Idle)
+                    if (slot.Phase == SlotPhase.Idle) // not running, so stopping it costs no availability
                         plan.TryStop(slot.Old, slot.Cause);
                     break;
             }
         }
 
-        // If the availability gate would keep the old task running, its successor would only be withdrawn again.
+        // If the availability gate would keep the old task running, its successor would only be removed again.
         bool CouldStopInTime(LeavingSlot slot) =>
             !progress.StopsFirst(slot.Old) || plan.Admits(slot.Old, slot.Cause, futureGate.Value);
 
@@ -87,6 +88,7 @@ internal static class RollingUpdate
                 continue;
             if (LocalHandovers.HasStarted(task))
                 plan.AllowStart(task, after: null);
+            // A node can start a task by itself once its predecessor on that node has stopped.
             var after = busy.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
             var isSlotBlocked = busy.Contains(task.SlotKey) && after is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task);
@@ -97,7 +99,7 @@ internal static class RollingUpdate
             else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, after))
                 plan.AllowStart(task, after);
             else if (task.Status.State == TaskState.Ready)
-                plan.WakeAt(plan.Now + PredecessorPoll);
+                plan.WakeAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
         }
     }
 
@@ -127,7 +129,7 @@ internal static class RollingUpdate
         progress.StopsFirst(slot.Old) && plan.WaitsFor is null && IsPrepared(slot.Successor!)
         && !AwaitsOtherWriter(plan, progress, slot);
 
-    /// <summary>The old task stays while its successor would still have to wait for a removed service's task.</summary>
+    /// <summary>The old task stays while a removed service's task still writes to the successor's volume.</summary>
     private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
     {
         if (!progress.IsSingleWriter(slot.Successor!) || !slot.Old.Status.IsServing)
@@ -167,10 +169,7 @@ internal static class RollingUpdate
         return gate;
     }
 
-    /// <summary>
-    /// Abandons a move whose new task finds no node or has ended for good. The old task keeps running, and the
-    /// service's other slots can proceed.
-    /// </summary>
+    /// <summary>Cancels a move whose new task has ended or finds no node, so that other slots can proceed.</summary>
     private static void AbandonIfStuck(TaskPlan plan, ServiceTask old, ServiceTask successor)
     {
         var giveUpAt = successor.Meta.CreatedAt + PlacementTimeout;

@@ -4,6 +4,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>Builds the task table of the next snapshot, and its indexes.</summary>
+/// <remarks>A task's grant lists the resource units, ports and shared tasks that it got at placement.</remarks>
 public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
@@ -19,6 +20,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 
     public SortedMap<SortedMap<ServiceTask>> ByNode => _byNode.ToImmutable();
 
+    /// <summary>By task ID: the tasks that share its network or volumes, as with <c>--volumes-from</c>.</summary>
     public SortedMap<SortedMap<ServiceTask>> Sharers => _sharers.ToImmutable();
 
     public SortedMap<NodeUsage> Usage
@@ -105,7 +107,6 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
                 _sharers.Open(shared.TaskId.Value).Remove(task.Key);
     }
 
-    /// <summary>The task is unassigned, unfinished, and desired to run.</summary>
     public static bool IsUnplaced(ServiceTask task) =>
         task.NodeId is null && !task.Status.State.IsTerminal() && task.Desired <= TaskState.Complete;
 

@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Renews the lease of each task's <see cref="Suspension"/> while a backup, restore or move reserves its volume (a
-/// hold), and resumes the task afterwards. The keys are node IDs.
+/// Keeps tasks stopped (<see cref="Suspension"/>) while a backup, restore or move has a hold, or lock, on their volume,
+/// and resumes them afterwards. The stop is a lease: unless renewed, the node resumes the task. The keys are node IDs.
 /// </summary>
 public sealed class SuspensionController : IController
 {
@@ -48,18 +48,19 @@ public sealed class SuspensionController : IController
     {
         var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
         var copies = Suspensions.CopiesOf(state, task);
-        // The container mounts a copy that was replaced, or the agent was downgraded.
+        // The task cannot resume: its volume was replaced by another copy of the data, or the agent was downgraded.
         if (copies.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
             return StopPermit.Unconditional(state, StopCause.VolumeSwitch, now).Evict(task, suspension.Reason);
         var holds = copies.Select(copy => copy.Hold).OfType<VolumeHold>().Where(hold => hold.StopsTasks).ToArray();
         if (holds.Length > 0)
             return Renewed(task, holds.Min(hold => hold.MaxDowntime), now);
-        // Until the node responds, the status shows the task as ready, although it may be stopping.
+        // Wait until the node has begun the suspension. Until then, the task looks ready although it may be stopping.
         if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
             return null;
         return StopPermit.Resumed(task, now);
     }
 
+    /// <returns>the task with a longer lease; null if no renewal is due, or the downtime limit allows none</returns>
     private static ServiceTask? Renewed(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
     {
         var suspension = task.Suspension!;

@@ -4,8 +4,8 @@ using Orchestrator.Executable.Composition;
 namespace Orchestrator.Executable.Clustering;
 
 /// <summary>
-/// Repeats a manager's startup checks for a clone and for an invalid certificate, because a host's network and clock
-/// may be set up after its daemon has started. The caller restarts the node if a check fails.
+/// Repeats a manager's startup checks, because a host's network and clock may be set up after its daemon has started.
+/// A clone has the identity and address of another running host. The caller restarts the node if a check fails.
 /// </summary>
 internal sealed class IdentityWatch(TimeProvider time)
 {
@@ -30,6 +30,7 @@ internal sealed class IdentityWatch(TimeProvider time)
         if (node.Manager is not { } manager || manager == _verified
             || (_probes.Count > 0 && time.GetElapsedTime(_probes.At) < Interval.Delay(_probes.Count, 0)))
             return false;
+        // Null is inconclusive: no host with this identity responds at the address yet. Retry with backoff.
         var hasOriginal = await AdvertisedAddress.HasOriginalAsync(manager.Address, node.Identity, time, ct);
         _probes = hasOriginal is null ? (_probes.Count + 1, time.GetTimestamp()) : default;
         if (hasOriginal is not null)

@@ -13,10 +13,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     /// <summary>The timeout per node, counted while it has a session. A busy host needs a few seconds.</summary>
     public static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// The overall timeout. A node without a session normally reconnects or is marked down much sooner, but a daemon in
-    /// a crash loop would otherwise block all updates.
-    /// </summary>
+    /// <summary>Overall limit, so that a daemon in a crash loop, never marked down, cannot block updates.</summary>
     public static readonly TimeSpan TotalTimeout = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
@@ -25,6 +22,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     private readonly List<HeldStop> _stops = [];
     private RouteTable? _table;
 
+    /// <summary>Whether the stop is delayed: also while a removed service's task still serves its domains.</summary>
     public bool Has(TaskId task)
     {
         lock (_gate)
@@ -35,7 +33,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     /// <param name="before">null when a leadership begins</param>
     public void Begin(RouteTable? before, RouteTable next)
     {
-        if (before is not null)
+        if (before is not null) // stop waiting for nodes that no longer route traffic
             foreach (var node in MapDifference.Between(before.State.Nodes, next.State.Nodes))
                 if (!MaySend(node.After))
                     Release(held => held.Awaited.Remove(new NodeId(node.Key)) && held.Awaited.Count == 0);
@@ -161,7 +159,6 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         /// <summary>No node times out before this much time has elapsed; then each node's timeout is checked.</summary>
         public TimeSpan MinWait { get; set; } = NodeTimeout;
 
-        /// <summary>The nodes that may still route to the tasks.</summary>
         public HashSet<NodeId> Awaited => awaited;
 
         public required ImmutableArray<ServiceTask> Tasks { get; init; }

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Backups;
 
 /// <summary>
 /// Runs one backup or restore operation for the leader, over a stream. The operation is cancelled when the stream ends,
-/// or when the leader sends no frame within the lease.
+/// or when the leader sends no frame within the heartbeat timeout (<see cref="ResticStreamRequest.Lease"/>).
 /// </summary>
 internal sealed class ResticSession(
     ResticStreamRequest request, NodeStream stream, IVolumeRuntime? volumes, TimeProvider time) : IDisposable
@@ -23,7 +23,7 @@ internal sealed class ResticSession(
 
     public void Cancel() => _cancellation.CancelSoon();
 
-    /// <param name="earlier">the completion of the run's previous stream</param>
+    /// <param name="earlier">completes when the previous session of the same backup or restore has ended</param>
     public async Task RunAsync(Task earlier, string home, string? searchPath, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, _cancellation.Token);
@@ -156,6 +156,7 @@ internal sealed class ResticSession(
             return;
         try
         {
+            // The size limit of a dump does not apply to the volume's files.
             var limit = request is { Operation: not ResticOperation.BackUpStream, MinDumpBytes: > 0 }
                 ? request.MinDumpBytes
                 : long.MaxValue;

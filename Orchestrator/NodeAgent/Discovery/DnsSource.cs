@@ -48,10 +48,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
         }
     }
 
-    /// <summary>
-    /// The host's resolver blocks its thread while the name servers do not respond. On the thread pool, a few lookups
-    /// would delay Raft and the API.
-    /// </summary>
+    /// <summary>Avoids the thread pool, where lookups that block on name servers would delay Raft and API.</summary>
     public static Task<IPAddress[]> AddressesOfAsync(string host) => IPAddress.TryParse(host, out var address)
         ? Task.FromResult<IPAddress[]>([address])
         : DedicatedThread.RunAsync(() => Dns.GetHostAddresses(host));

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>The node's view of the networks, built from each <see cref="NetworkSet"/> (full state or delta).</summary>
+/// <summary>The node's routing state, built from the leader's <see cref="NetworkSet"/>s (full or delta).</summary>
 internal sealed record NetworkView
 {
     internal static readonly NetworkView Empty = new();
@@ -8,10 +8,10 @@ internal sealed record NetworkView
     /// <summary>More tasks than a node stops while another node's daemon is down.</summary>
     private const int MaxRemovedTasks = 500;
 
-    /// <summary>The number of the last applied set; 0 before the first.</summary>
+    /// <summary>The version after the last applied set; 0 before the first.</summary>
     internal ulong Number { get; init; }
 
-    /// <summary>This node's number; 0 until the managers send it.</summary>
+    /// <summary>This node's key in <see cref="Nodes"/>; 0 until the managers send it.</summary>
     internal int Self { get; init; }
 
     internal int DataPort { get; init; } = Defaults.DataPort;
@@ -37,7 +37,7 @@ internal sealed record NetworkView
     /// <summary>This node's most recently removed tasks. Other nodes may still route to them.</summary>
     internal ImmutableArray<RoutedTask> RemovedTasks { get; init; } = [];
 
-    /// <returns>null when sets between the two are missing</returns>
+    /// <returns>null if the set is a delta against another version</returns>
     internal NetworkView? With(NetworkSet set)
     {
         if (!set.Complete && set.AppliesTo != Number)
@@ -69,7 +69,7 @@ internal sealed record NetworkView
         };
     }
 
-    /// <summary>Routes to replacement tasks that are taking over, since no manager will report them as ready.</summary>
+    /// <summary>For a node without managers: routes to replacement tasks, which nobody can report as ready.</summary>
     /// <returns>null if nothing changes</returns>
     internal NetworkView? WithoutManagers()
     {

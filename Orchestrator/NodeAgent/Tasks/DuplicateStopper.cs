@@ -4,10 +4,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// Stops duplicate containers that were started outside swarmnet with a task's labels, since they would use the same
-/// volumes. They are not removed.
-/// </summary>
+/// <summary>Stops, but keeps, foreign containers with a task's labels, since they would use its volumes.</summary>
 internal sealed partial class DuplicateStopper(AgentContext agent)
 {
     /// <summary>Added to the task's grace period to give the timeout of the stop call.</summary>

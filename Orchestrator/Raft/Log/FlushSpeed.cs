@@ -6,10 +6,8 @@ public static class FlushSpeed
     private const int Rounds = 21;
     private const int Bytes = 256;
 
-    /// <summary>
-    /// The median time of an append and flush in microseconds, in a file preallocated like the log's. Safe to run
-    /// while the log is in use.
-    /// </summary>
+    /// <summary>Appends to a file that is preallocated like the log's. Safe to run while the log is in use.</summary>
+    /// <returns>the median time of an append and flush, in microseconds</returns>
     /// <exception cref="LogException">a disk operation failed</exception>
     public static double Measure(ILogDisk disk, string directory, TimeProvider time)
     {

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A segment's header: a <see cref="SealedHeader"/> whose number is the first index.</summary>
+/// <summary>The header of a Raft log segment, with the first log index and the ID of the encryption key.</summary>
 /// <remarks>
 /// It is flushed before the first record is written. In format 1 it had 32 bytes: file header, first index (u64),
 /// CRC-32C of these, end mark; such segments are read and never appended to.

@@ -2,7 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>One backup or restore. A new leader continues it by repeating the step of its phase.</summary>
+/// <summary>One backup or restore of a volume, or of the cluster state.</summary>
+/// <remarks>Each phase has one step, its restic requests, which a new leader repeats.</remarks>
 [MessagePackObject]
 public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 {
@@ -34,10 +35,10 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The new snapshot, or the one to restore: initially an ID prefix, or empty for the newest.</summary>
     [Key(10)] public string Snapshot { get; init; } = "";
 
-    /// <inheritdoc cref="ResticStreamRequest.Snapshot"/>
+    /// <summary>The parent snapshot of an incremental backup, as with restic's <c>--parent</c>.</summary>
     [Key(11)] public string Parent { get; init; } = "";
 
-    /// <inheritdoc cref="ResticStreamRequest.RereadSince"/>
+    /// <summary>The time of the first pass, while the tasks still ran. Files modified since are read again.</summary>
     [Key(12)] public DateTimeOffset? PrecopiedAt { get; init; }
 
     /// <summary>When the stop of the volume's tasks was requested.</summary>
@@ -59,7 +60,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     [Key(19)] public string Warning { get; init; } = "";
 
     /// <summary>
-    /// A lineage is an ID of a volume's data, and changes when the volume starts over. For a backup, the lineage whose
+    /// A lineage is an ID of a volume's data, and changes when the volume is wiped. For a backup, the lineage whose
     /// snapshots count as good. For a restore, the lineage that the volume gets; empty to keep its own.
     /// </summary>
     [Key(20)] public string Lineage { get; init; } = "";
@@ -67,7 +68,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>A user started the backup.</summary>
     [Key(21)] public bool IsManual { get; init; }
 
-    /// <summary>Id of the first of the runs that share one stop of the tasks; empty for a run of its own.</summary>
+    /// <summary>The first run's ID, if several volumes are saved or restored together; otherwise empty.</summary>
     [Key(22)] public string Group { get; init; } = "";
 
     /// <summary>The user confirms that the volume's current data supersedes that of its earlier snapshots.</summary>
@@ -82,10 +83,10 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
     [Key(26)] public bool IsOnNetworkStorage { get; init; }
 
-    /// <summary>The replica that runs the command; null unless <see cref="Volume"/> is a slot template.</summary>
+    /// <summary>The replica that runs the dump command; null unless each replica has its own volume.</summary>
     [Key(27)] public BackupReplica? Replica { get; init; }
 
-    /// <summary>The dump is loaded into a new copy of the volume instead of the running task.</summary>
+    /// <summary>The dump is loaded into a new Docker volume (a copy) instead of the running task's.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }
 
     /// <summary>The new copy starts with the files of the current one, so data outside the dump stays.</summary>

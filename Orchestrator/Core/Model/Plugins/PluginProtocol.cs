@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// All enabled plugins that run on every node. Only for agents with <see cref="AgentAbilities.Plugins"/>, which keep
-/// it in memory only.
-/// </summary>
+/// <summary>All enabled plugins that run on every node. Agents keep it in memory only.</summary>
+/// <remarks>Sent only to agents with <see cref="AgentAbilities.Plugins"/>.</remarks>
 [MessagePackObject]
 public sealed record PluginSet : ManagerMessage
 {
@@ -45,9 +43,7 @@ public sealed record PluginReport
     /// <summary>The version of the <see cref="PluginRecord"/> that the node follows; 0 for none.</summary>
     [Key(6)] public ulong RecordVersion { get; init; }
 
-    /// <summary>
-    /// Why the files of a supervised plugin cannot be used now. <see cref="Manifest"/> may then be that of its process.
-    /// </summary>
+    /// <summary>Why the plugin's files are unusable now. <see cref="Manifest"/> may then be its process's.</summary>
     [Key(7)] public string FileError { get; init; } = "";
 }
 

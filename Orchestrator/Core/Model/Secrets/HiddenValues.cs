@@ -2,10 +2,8 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Marks the container settings that contain secrets. The agent stores it as a container label, which the API uses to
-/// redact an engine's responses.
-/// </summary>
+/// <summary>Marks the container settings that contain secrets, so that the API can redact engine responses.</summary>
+/// <remarks>The agent stores it as a container label.</remarks>
 public sealed record HiddenValues
 {
     public const string Label = "swarmnet.hidden";

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Finds the data that the backups do not protect. A copy is a volume on one node. Pure.</summary>
+/// <summary>Finds the volumes whose data the backups do not protect. Pure.</summary>
 internal static class BackupCoverage
 {
     private const int MaxNames = 20;

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>The volume checks of <c>doctor</c>. A copy is a volume's data on one node; users are tasks. Pure.</summary>
+/// <summary>The volume checks of <c>swarmnet doctor</c>. A copy is a volume's data on one node. Pure.</summary>
 internal static class VolumeDiagnosis
 {
     private const string Check = "volumes";
@@ -38,8 +38,8 @@ internal static class VolumeDiagnosis
         if (view.IsMissing(volume))
             return new(Severity.Error, Check, $"volume {name} is missing on node {copy.Node}",
                 $"task {copy.UsedBy[0]} does not start without it", copy.Advice!);
-        if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty
-            && (node is not { IsDown: false } || Draining.MoveRequestOf(node) is null))
+        var isBeingMovedOff = node is { IsDown: false } && Draining.MoveRequestOf(node) is not null;
+        if (VolumeFailover.IsLost(node) && !volume.Slots.IsEmpty && !isBeingMovedOff)
             return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
                 $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
@@ -50,7 +50,7 @@ internal static class VolumeDiagnosis
         return null;
     }
 
-    /// <summary>Copies that the state does not list. They may be the newest, so never advise deleting them.</summary>
+    /// <summary>Docker volumes that the cluster state lacks. They may be the newest: never advise deletion.</summary>
     private static IEnumerable<Finding> Unrecorded(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;

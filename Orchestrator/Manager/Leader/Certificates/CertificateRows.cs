@@ -3,8 +3,8 @@ using Orchestrator.Control.Certificates;
 namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>
-/// The state transitions of one <see cref="DomainCertificate"/>. An unchanged row compares as equal. The spare is an
-/// ACME certificate that is kept while the host uses another source. Pure.
+/// The state transitions of a row: the stored <see cref="DomainCertificate"/> of one host. An unchanged row compares as
+/// equal. Its spare is an ACME certificate that is kept while the host uses another source, such as a secret. Pure.
 /// </summary>
 internal static class CertificateRows
 {
@@ -23,7 +23,7 @@ internal static class CertificateRows
     /// <summary>After this, a domain counts as abandoned. CAs block names that keep failing every hour.</summary>
     private static readonly TimeSpan UrgentAfterExpiry = TimeSpan.FromDays(30);
 
-    /// <summary>Reconciles the row with the services' demand, except for steps that need a new certificate.</summary>
+    /// <summary>Applies the namespace and certificate source that the services request. Orders nothing.</summary>
     public static DomainCertificate Reconcile(
         DomainCertificate row, CertificateDemand demand, AcmeSettings settings, DateTimeOffset now)
     {
@@ -97,6 +97,8 @@ internal static class CertificateRows
     public static IEnumerable<DateTimeOffset> RecentAttempts(DomainCertificate row, DateTimeOffset now) =>
         row.Attempts.Where(at => at + AttemptWindow > now);
 
+    /// <summary>Records a failed order. The retry delay is the backoff, shortened if the error is transient or the
+    /// certificate expires soon. A rate limit of the CA overrides both.</summary>
     /// <param name="hint">why the leader cannot fetch the challenge; null if it can</param>
     public static DomainCertificate Failed(
         DomainCertificate row, AcmeException error, string? hint, AcmeSettings settings, DateTimeOffset now)
@@ -136,7 +138,7 @@ internal static class CertificateRows
             + "starts when the limit allows it";
         if (row.Failure is not { Count: > 0 } last)
             return Blocked(row, error, now);
-        // Every failed attempt has a retry time, until it is reported here.
+        // Clearing the retry time marks the limit as reported, so the message is added only once.
         return last.RetryAt is null
             ? row
             : row with { Failure = last with { Error = $"{error}; last error: {last.Error}", RetryAt = null } };

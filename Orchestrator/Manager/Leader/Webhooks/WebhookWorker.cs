@@ -11,8 +11,9 @@ internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSen
 }
 
 /// <summary>
-/// Delivers to one webhook while this manager is the leader. It sends events in batches, and stores the progress once
-/// per batch. This keeps Raft entries few, and limits the duplicates that a new leader sends.
+/// Delivers events to one webhook while this manager leads. Progress is stored once per batch, which keeps Raft entries
+/// few and limits the duplicates that a new leader sends. While one event keeps failing, a probe sends a later event,
+/// to tell a rejected event from an outage of the receiver.
 /// </summary>
 internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
 {
@@ -53,7 +54,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
                 break;
             Due = context.Time.GetUtcNow();
             var isOver = sent >= MaxBatchSize || context.Time.GetElapsedTime(begin) > MaxBatchTime;
-            if (isOver && send.Reason != HookReason.Probe) // a probe belongs to the retry before it
+            if (isOver && send.Reason != HookReason.Probe) // a probe must directly follow the rejected attempt
                 break;
             await SendAsync(plan, send, state.Cluster!.Id, ct);
         }

@@ -5,8 +5,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// The network namespaces from which clients' DNS queries are forwarded. Each entry is a symbolic link
-/// <c>OWNER@ADDRESS@HASH</c> to the namespace, on an in-memory file system, so it outlives the daemon and the helper.
+/// The network namespaces from which clients' DNS queries are forwarded. An entry is a symbolic link
+/// <c>OWNER@ADDRESS@HASH</c> to a namespace's path or inode, and HASH is that target's hash. The links are in a tmpfs,
+/// so they outlive the daemon and the DNS helper process.
 /// </summary>
 internal sealed class ClientNamespaces(string namesFile)
 {
@@ -29,6 +30,7 @@ internal sealed class ClientNamespaces(string namesFile)
     internal void Add(string owner, IPAddress address, int thread) => Add(
         owner, address, IdentityOf($"/proc/{thread}/ns/net") ?? throw new IOException("the task's process has ended"));
 
+    /// <summary>Resolves a stored inode to a path, by searching <c>/proc</c> for a process in the namespace.</summary>
     internal ClientNamespace? Find(IPAddress address)
     {
         var found = Read(Entries($"*@{address}@*"));

@@ -4,9 +4,10 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>The task or attached container that sent a query.</summary>
 /// <param name="Networks">in search order; empty for an unknown sender</param>
+/// <param name="Client">its upstream settings, such as <c>--dns</c>; null if it uses the host's name servers</param>
 internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, ClientNamespace? Namespace)
 {
-    /// <summary>Null unless some names resolve differently for this sender.</summary>
+    /// <summary>The task's own stack, name and service; null unless some names resolve differently for it.</summary>
     internal DnsCaller? Caller { get; init; }
 
     /// <summary>Queries can carry data out of an internal network. An unknown sender may be on one.</summary>
@@ -17,7 +18,7 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
         var client = table.Clients.GetValueOrDefault(sender.ToString());
         var netns = client is null ? null : namespaceOf(sender);
 
-        // A standalone container joins each network separately: only its namespace links its addresses.
+        // A standalone container (guest) joins each network separately: only its namespace links its addresses.
         var networks = client is { IsGuest: true } && netns is not null
             ? netns.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
             : NetworksOf(sender);
@@ -27,7 +28,7 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
         };
 
         IEnumerable<NamedNetwork> NetworksOf(IPAddress address) =>
-            table.Askers.GetValueOrDefault(address.ToString(), [])
+            table.Askers.GetValueOrDefault(address.ToString(), []) // the numbers of the address's networks
                 .Select(number => table.Networks.GetValueOrDefault(number)).OfType<NamedNetwork>();
     }
 }

@@ -4,13 +4,13 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>Applies the network policies of this node's tasks to the router. Used by one caller at a time.</summary>
-/// <param name="router">path of the router's network namespace</param>
+/// <summary>Enforces the caller allow-lists and bandwidth limits of this node's tasks. Not thread-safe.</summary>
+/// <param name="router">path of the network namespace that routes the traffic of this node's tasks</param>
 internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string router, ILogger logger)
 {
     private readonly BandwidthShaper _shaper = new(programs, router);
 
-    /// <summary>Null if the router's contents are unknown.</summary>
+    /// <summary>The nftables rules that were last applied; null if unknown.</summary>
     private CallerFilter? _filter;
     private volatile PolicedTask[] _tasks = [];
     private volatile string _bandwidthError = "";
@@ -24,7 +24,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
             service => Differ(before?.Services.GetValueOrDefault(service.Key)?.Policy, service.Value.Policy));
 
     /// <summary>Call it before routes change, so that every caller that has a route is already listed.</summary>
-    /// <param name="isUnknown">the router's contents are unknown</param>
+    /// <param name="isUnknown">the router's current rules are unknown, so all are applied again</param>
     /// <exception cref="NetworkException">the allow-lists cannot be applied, so no task may start</exception>
     internal async Task FilterAsync(NetworkIntent desired, bool isUnknown, CancellationToken ct)
     {

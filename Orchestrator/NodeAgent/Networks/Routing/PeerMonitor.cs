@@ -3,7 +3,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>Finds the nodes that this node's tasks cannot reach, such as after a change of a firewall.</summary>
 internal sealed class PeerMonitor
 {
-    /// <summary>Each node probes this many successors, so that the cluster's cost grows linearly.</summary>
+    /// <summary>Each node probes only the next nodes by number, in a ring, so that the cost grows linearly.</summary>
     public const int MaxPeers = 8;
 
     private const int Tries = 2;
@@ -16,7 +16,7 @@ internal sealed class PeerMonitor
 
     public TimeSpan Pause => _unresponsive.Count == 0 ? Interval : RetryInterval;
 
-    /// <summary>A node without tasks may have no router.</summary>
+    /// <summary>Only nodes with tasks: others may lack the router, the network namespace that answers pings.</summary>
     public static ImmutableArray<int> PeersIn(NetworkView view) =>
     [
         .. view.Tasks.Values.Select(task => task.Node).Distinct()

@@ -66,7 +66,8 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
         return text.ToString();
     }
 
-    /// <summary>For <c>nft -f</c> in the router's namespace. Idempotent.</summary>
+    /// <summary>For <c>nft -f</c> in the router's namespace. Idempotent. Adds the pair to the map <c>from</c> (its
+    /// network's chain) and the sets <c>own</c> (anti-spoofing) and <c>hairpin</c> (NAT for calls to itself).</summary>
     internal string Elements()
     {
         var text = new StringBuilder();

@@ -27,6 +27,7 @@ internal sealed partial class ContainerCreator(
 
     public VolumeSubpaths Subpaths { get; } = VolumeSubpaths.Of(cluster);
 
+    /// <remarks>A pull may take long, so the volumes and shared containers are checked before and after it.</remarks>
     public async Task<string> CreateAsync(RuntimeTask task, CancellationToken ct)
     {
         var api = await client.NegotiateAsync(ct);
@@ -34,7 +35,7 @@ internal sealed partial class ContainerCreator(
         var body = emulatesSubpaths
             ? SubpathMounts.Map(task, api, Subpaths.PinsOf(task.Name))
             : ContainerMapper.Map(task, api);
-        if (PushedReference.IsPushed(task.Container.Image))
+        if (PushedReference.IsPushed(task.Container.Image)) // pushed to the nodes instead of a registry
             body.Image = PushedReference.InEngine(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         if (!task.Shared.IsEmpty) // the containers whose network or volumes the task shares
@@ -45,11 +46,11 @@ internal sealed partial class ContainerCreator(
         }
         await _images.RefreshAsync(task, ct);
         if (ImageUser.IsNeeded(task) || VolumeSetup.IsNeeded(task))
-            body.Image = await _images.FetchAsync(task, ct); // a missing image must leave no volume
+            body.Image = await _images.FetchAsync(task, ct); // pull first, so that a failed pull creates no volume
         if (ImageUser.IsNeeded(task))
             body.User = ImageUser.Resolve(task, await client.RequestAsync(
                 (docker, token) => docker.Images.InspectImageAsync(body.Image!, token), ct));
-        var sources = await _sources.FindAsync(task.Shared, ct); // some may have gone during a pull
+        var sources = await _sources.FindAsync(task.Shared, ct);
         ContainerMapper.AddShared(body.HostConfig!, sources);
         Dictionary<string, EndpointSettings> joins = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
@@ -127,13 +128,10 @@ internal sealed partial class ContainerCreator(
         return created.ID;
     }
 
-    /// <summary>
-    /// Handles a create conflict. The name contains the task's ID, so a container with that name is either this task's
-    /// or a foreign one. If there is no such container, the conflict had another cause.
-    /// </summary>
+    /// <summary>After a name conflict, adopts the existing container if it belongs to this task.</summary>
     private async Task<string> AdoptAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
     {
-        if (await client.FindContainerAsync(task.Name, ct) is not { } existing)
+        if (await client.FindContainerAsync(task.Name, ct) is not { } existing) // the conflict had another cause
         {
             await RequireVolumesAsync(task, conflict, ct);
             throw new RuntimeException(

@@ -6,8 +6,8 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// The runtime for hosts without Docker: each task is a process group under a <see cref="Shim"/>. All state is in
-/// the task directories, so this object can be recreated at any time.
+/// The runtime for hosts without Docker: each task is a process group under a supervisor (<see cref="Shim"/>), started
+/// from a plan, like an OCI config. All state is in the task directories, so this object can be recreated at any time.
 /// </summary>
 public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 {
@@ -51,7 +51,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         Invariant.Require(task.ClusterId == _options.ClusterId, "tasks come from this node's cluster");
         var original = task;
-        task = PodProcesses.AsTask(task);
+        task = PodProcesses.AsTask(task); // each container of a pod runs as a task of its own
         var id = task.TaskId.Value;
         await _mounts.ApplyGroupToExistingAsync(task, ct);
 
@@ -240,7 +240,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         _planning.Dispose();
     }
 
-    /// <summary>Plans the process, creates its directory and volumes, and saves the plan last.</summary>
+    /// <summary>Saves the plan last, because a task exists once it has one.</summary>
     private void CreateTask(RuntimeTask task, RuntimeTask original)
     {
         var unenforced = string.Join(", ", _cgroups.Value.Unenforced(task.Limits));

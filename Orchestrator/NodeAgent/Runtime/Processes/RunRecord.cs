@@ -2,10 +2,8 @@ using System.Globalization;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Identifies a task's process. The kernel reuses PIDs, so the record includes the start time (clock ticks since
-/// boot) and the boot ID.
-/// </summary>
+/// <summary>Identifies a task's process. The kernel reuses PIDs, so it includes start times and the boot ID.</summary>
+/// <remarks>Start times are in clock ticks since boot.</remarks>
 internal sealed record RunRecord(int Pid, long PidStart, int ShimPid, long ShimStart)
 {
     internal string BootId { get; init; } = "";

@@ -65,7 +65,6 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         _batch.Dispose();
     }
 
-    /// <summary>Moves the buffered line to the batch.</summary>
     private void AddEntry(LogStream stream, ArrayBufferWriter<byte> line, bool isFull)
     {
         var text = line.WrittenSpan;

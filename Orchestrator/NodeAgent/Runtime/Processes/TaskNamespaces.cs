@@ -8,8 +8,9 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Starts a task's program in its own namespaces. Only a temporary shim thread enters them. The shim therefore keeps
-/// the host's mounts and network, and the task's network namespace ends with the task's processes.
+/// Starts a task's program in its own Linux namespaces. Only a temporary thread of the shim, the task's supervisor,
+/// enters them. So the shim keeps the host's mounts and network, and the network namespace ends with the task.
+/// As with <c>docker run --network</c>, a sandbox is Host, Joined (overlay), Alone (none) or Shared (container:OWNER).
 /// </summary>
 internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 {
@@ -37,10 +38,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             ? [(plan.ResolverFile, ResolverPath), (directory.HostsFile, HostsPath)]
             : [(directory.HostsFile, HostsPath)];
 
-    /// <summary>
-    /// Restores the task's resolver and hosts mounts, which are lost when a program such as a DHCP client replaces
-    /// the host's file. The daemon calls this periodically.
-    /// </summary>
+    /// <summary>Mounts resolv.conf and hosts again. The mounts are lost when the host's files are replaced.</summary>
     internal void RestoreFiles(int pid)
     {
         if (plan.Kind == SandboxKind.Shared)
@@ -49,6 +47,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
+        // An empty mount list means that the process has exited.
         var lost = Files.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsOf(root, file.Source)));
         if (lost.IsEmpty)
             return;
@@ -160,8 +159,8 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     }
 
     /// <summary>
-    /// Sends the daemon the ID of the thread in the new namespace, and waits for confirmation. Once confirmed, the
-    /// task starts even if the daemon is killed. Otherwise the shim exits, and the next daemon starts over.
+    /// Sends the daemon this thread's ID, and waits until it confirms that the namespace is attached to its networks.
+    /// Then the task starts even if the daemon is killed. Otherwise the shim exits, and the next daemon starts over.
     /// </summary>
     private static bool AwaitConfirmation()
     {

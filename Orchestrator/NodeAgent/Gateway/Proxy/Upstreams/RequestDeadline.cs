@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>
-/// Limits each wait of an attempt until the response begins: for the client while it sends the body, otherwise for the
-/// task. An upload may therefore take any time as long as it progresses.
+/// The timeouts of a proxied request until the response begins, like nginx's client_body_timeout while the client sends
+/// the body, and proxy_read_timeout for the task (the upstream). An upload may take any time as long as it progresses.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A stopped timer holds no resource.")]
 internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
