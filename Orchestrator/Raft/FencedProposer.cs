@@ -8,7 +8,6 @@ namespace Orchestrator.Raft;
 /// </summary>
 public sealed class FencedProposer(RaftNode node, Leadership leadership) : IProposer
 {
-    /// <summary>The subject of a rejection caused by a term change.</summary>
     public const string Subject = "leadership";
 
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct) =>

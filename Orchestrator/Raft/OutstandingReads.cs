@@ -3,9 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// Pending read barriers. Reads that arrive together share one ReadIndex request. Used by the node's loop only.
-/// </summary>
+/// <summary>Pending read barriers, batched into ReadIndex requests. Used by the node's loop only.</summary>
 /// <param name="firstTicket">the first request ID; random, so that IDs are not reused after a restart</param>
 internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicket)
 {

@@ -4,8 +4,9 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Decides the transitions of runs (backups and restores) that need no restic: admission, stopping tasks and timeouts.
-/// The runs for the volumes of the same tasks (a group) advance together. A step is a phase's restic work. Pure.
+/// Advances runs (backups and restores) where that needs no restic: leaving the queue, stopping tasks and timeouts.
+/// A group is the runs for all volumes of the same tasks: they share one downtime, and the first run represents them.
+/// A step is the restic work of a phase, which a worker does outside this class. Pure.
 /// </summary>
 public static class BackupPlanner
 {
@@ -35,6 +36,7 @@ public static class BackupPlanner
     public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
         other => other.IsRestore && SharesRepository(run, other) && NeedsRepository(other));
 
+    /// <summary>Advances one group. Restores go first, then volume backups, then cluster state backups.</summary>
     /// <param name="hasWorker">whether a step of the run with this id has not ended yet</param>
     /// <returns>one transaction; empty if nothing can advance</returns>
     public static ImmutableArray<Change> Decide(StateSnapshot state, DateTimeOffset now, Func<string, bool> hasWorker)
@@ -68,7 +70,7 @@ public static class BackupPlanner
             error ??= "cancelled for a restore, while it waited to stop the tasks";
         if (error is not null)
             return [.. runs.Select(entry => Change.Update(entry with { Error = error }))];
-        // A waiting backup has yielded the repository, and another backup's pruning would lock it during the downtime.
+        // A waiting backup lets others use the repository. Wait for them: their pruning would lock it in the downtime.
         if (isWaitingBackup && runs.Any(entry => IsRepositoryBusy(entry, started)))
             return [];
         if (isStopping)
@@ -82,7 +84,7 @@ public static class BackupPlanner
         };
     }
 
-    /// <summary>The first error or timeout in a group. A run that waits for the others' transfers has none.</summary>
+    /// <summary>A group's first error or timeout. A run in Stopping has none while others still transfer.</summary>
     private static string? ErrorOf(BackupRun[] runs, bool areAllStopping, DateTimeOffset now) =>
         Array.Find(runs, entry => entry.Error.Length > 0)?.Error ?? runs
             .Where(entry => areAllStopping || entry.Phase != BackupPhase.Stopping)
@@ -108,6 +110,7 @@ public static class BackupPlanner
     private static bool IsWaitingToStop(BackupRun run) =>
         run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
 
+    /// <summary>See <see cref="ReasonToStayQueued"/> for the rule.</summary>
     private static bool IsRepositoryBusy(BackupRun run, BackupRun[] started) => started.Any(other =>
         !IsWaitingToStop(other) && SharesRepository(run, other)
         && (other.Namespace == run.Namespace || other.Phase == BackupPhase.Preparing));

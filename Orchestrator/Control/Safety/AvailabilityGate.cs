@@ -6,10 +6,10 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// Decides whether tasks may stop now, by the <see cref="StopRules"/> and disruption budgets. Pure. Use one instance
-/// per decision: admitted stops count against later ones. Propose <see cref="Conditions"/> in the same transaction as
-/// the stops. A sharer is a task that uses the network or volumes of another task, its owner. A hold reserves a volume
-/// for a backup, restore or move. Peers are separate services that form one database cluster.
+/// Decides whether tasks may stop now, like the Kubernetes eviction API: by disruption budgets and the
+/// <see cref="StopRules"/>. Pure. Use one instance per decision: admitted stops count against later ones. Propose
+/// <see cref="Conditions"/> in the same transaction as the stops. A sharer is a task that uses the network or volumes
+/// of another task, its owner, and stops with it. A hold locks a volume for a backup, restore or move.
 /// </summary>
 public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
@@ -21,7 +21,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private readonly Dictionary<ServiceId, ImmutableArray<Service>> _peers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>The services whose replica count admitted a stop; true if every ready task is a condition.</summary>
+    /// <summary>Services whose ready tasks an admitted stop relies on; true if each must be a precondition.</summary>
     private readonly Dictionary<ServiceId, bool> _counted = [];
 
     private bool _hasWaitedForOthers;
@@ -50,19 +50,21 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
+        // A running restore comes first, because it also delays the stops that ignore budgets.
         var rule = StopRules.Of(cause);
         if (rule.WaitsForRestore && RestoreAmong(tasks) is { } copy)
         {
             _hasWaitedForOthers = true;
             return VolumeHolds.ReasonOf(copy);
         }
-        if (rule.Budget < BudgetRule.AtLeastOne)
+        if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
             return null;
         var serving = ServingAmong(tasks, rule);
         if ((ExceededLimit(serving, rule) ?? AwaitedPeer(serving, rule)) is { } reason)
             return reason;
-        var isDrained = Array.Exists(serving, task => task.Status.IsPrimary && NodeFitness.IsDrained(_state, task));
-        return rule.PrimaryLast && isDrained ? DrainOrder.ReasonToWait(serving) : null;
+        // A drain stops a database's primary after its standbys, so that it fails over only once.
+        var drainsPrimary = serving.Any(task => task.Status.IsPrimary && NodeFitness.IsDrained(_state, task));
+        return rule.PrimaryLast && drainsPrimary ? DrainOrder.ReasonToWait(serving) : null;
     }
 
     /// <summary>Checks the budgets for a cause that may exceed them as a last resort.</summary>
@@ -124,13 +126,13 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         foreach (var limit in LimitsOf(serving, rule))
         {
             var lost = LostAmong(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
-            var others = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
+            var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
                 - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
-            if (lost.Length == 0 || others + lost.Length <= limit.Max || (others == 0 && limit.AllowsOneStop))
+            if (lost.Length == 0 || othersDown + lost.Length <= limit.Max || (othersDown == 0 && limit.AllowsOneStop))
                 continue;
-            if (others == 0)
-                return $"{limit.Text}, but {Replicas(lost.Length)} would have to stop";
-            return $"{limit.Text}, and {Replicas(others)} {(others == 1 ? "is" : "are")} not ready";
+            return othersDown == 0
+                ? $"{limit.Text}, but {Replicas(lost.Length)} would have to stop"
+                : $"{limit.Text}, and {Replicas(othersDown)} {(othersDown == 1 ? "is" : "are")} not ready";
         }
         return null;
     }
@@ -142,6 +144,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
             .DistinctBy(task => (task.ServiceId, task.SlotKey)),
     ];
 
+    /// <summary>Peers are separate services that form one database cluster, so they stop one at a time.</summary>
     private string? AwaitedPeer(ServiceTask[] serving, StopRule rule)
     {
         var withPeers = Array.FindAll(serving, task => !PeersOf(task, rule).IsEmpty);
@@ -150,7 +153,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         foreach (var task in LostAmong(withPeers, [.. serving.Select(item => item.Id)]))
         {
             if (rule.Pace != Pace.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
-                continue;
+                continue; // parallelism 0 means all at once
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
                 .FirstOrDefault(other => PeerOutages.IsAwaited(_state, other, task, Serves, now));
@@ -205,6 +208,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private bool IsStarting(ServiceTask task) =>
         task is { Run: 0, Status.CurrentState: TaskState.Starting } && IsStaying(task);
 
+    /// <summary>The task is ready, and neither it nor an owner is stopping. <c>Run: 0</c> excludes jobs.</summary>
     private bool Serves(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
         && _state.Node(node) is { IsDown: false }
         && (task.Grant is { Shared.IsEmpty: false } ? WithOwners(_state, task).All(IsStaying) : IsStaying(task));
@@ -239,7 +243,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
                 [service.Id], max, allowsOneStop, $"service {service.Spec.Name} has --max-unavailable {max}");
     }
 
-    /// <summary>Without a budget, the update parallelism is the limit. Replicas under a hold count for it.</summary>
+    /// <summary>Without a budget: 1 for a backup or move; during one, the update parallelism for other stops.</summary>
     private Limit[] DefaultLimitsOf(Service service, StopRule rule)
     {
         var name = service.Spec.Name;

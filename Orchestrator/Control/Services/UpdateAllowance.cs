@@ -1,16 +1,17 @@
 namespace Orchestrator.Control.Services;
 
-/// <summary>How many more slots of a <see cref="RollingUpdate"/> may get a replacement task now.</summary>
+/// <summary>How many more slots (replicas) of a <see cref="RollingUpdate"/> may get a replacement task now.</summary>
 /// <param name="Slots">the parallelism minus the slots in progress; may be negative</param>
-/// <param name="Repairs">extra slots for unready tasks: one for each slot that is blocked until a repair</param>
+/// <param name="Repairs">extra slots, only for replacing unready tasks: see <see cref="Stalled"/></param>
 /// <param name="Canaries">the outdated slots that may still be updated before the promotion</param>
 internal readonly record struct UpdateAllowance(long Slots, long Repairs, long Canaries)
 {
     public static UpdateAllowance Of(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
-        // An ordered service scales down first, so that it misses only one member at a time.
+        // A service that starts its slots in order (a StatefulSet) scales down first, to miss one member at a time.
         if (plan.IsOrdered && Scaling.IsRemoving(plan))
             return new(0, 0, progress.CanariesLeft);
+        // Moves to another node, as in a drain, use the parallelism too, as do tasks suspended for a backup or restore.
         var moves = slots.Where(slot => slot is { Cause: not StopCause.Update, Successor.Status.IsServing: false });
         var underWay = plan.Active.Where(progress.IsUpdating).Concat(moves.Select(slot => slot.Old))
             .Select(task => task.SlotKey)
@@ -39,7 +40,10 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
         return isDatabaseReplica ? this with { Slots = Slots - 1 } : this;
     }
 
-    /// <summary>Counts the start-first tasks that must stop for their successors to be placed, but may not.</summary>
+    /// <summary>
+    /// Counts the start-first tasks that hold the ports or resources that their replacements need, but may not stop.
+    /// They may be waiting for an unready task to be replaced, so each allows that beyond the parallelism.
+    /// </summary>
     private static int Stalled(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
         var blocking = Array.FindAll(

@@ -7,8 +7,9 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// The revision history of one stack. A revision is open while a client is still sending its changes. It is external
-/// if it records changes by other commands, such as <c>service update</c>. Pure; one instance for each decision.
+/// The revision history of one stack, like that of a Helm release. A revision is open while a client is still sending
+/// its changes, and external if it records changes by other commands, such as <c>service update</c>. An untracked one
+/// has no <c>Deployment</c> record, so its outcome is inferred. Files are secrets and configs. Pure; one per decision.
 /// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StackRevisions(StateSnapshot state, string stack)
@@ -90,7 +91,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(next),
             IsExternal = true,
         });
-        next.Add(Open is { RollbackTo: null } || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
+        var wasInterrupted = Open is { RollbackTo: null };
+        next.Add(wasInterrupted || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
         return next;
 
         bool IsBroken(StackRevision rev) => HasFailed(rev)
@@ -124,6 +126,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             next[^1] = Tracked(next[^1] with { HasFailed = false, Services = current.Services });
         return Store(next);
 
+        // The same specs were applied again after an unsuccessful attempt, so its revision is reused.
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
             && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
@@ -136,7 +139,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>The changes that replace the stored history with these revisions, minus the expired ones.</summary>
     public IEnumerable<Change> Store(List<StackRevision> next)
     {
-        // The last successful revision is kept, no matter how many deployments fail.
+        // Possible rollback targets are kept, no matter how many deployments fail.
         ulong?[] needed =
         [
             next.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
@@ -156,21 +159,23 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             state, stack, [.. All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number)]));
     }
 
-    /// <summary>A partial deployment also records the stack's other services, which may have failed.</summary>
-    private bool IsProven(StackRevision revision) => revision.HasSucceeded
-        && (revision is not { RollbackTo: null, Deployment: { } deployment } || !revision.Services
-            .ExceptBy(deployment.Services, rev => rev.Spec.Name).Any(rev => IsUnproven(rev.Spec, revision.Number)));
+    /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
+    private bool IsProven(StackRevision revision)
+    {
+        if (revision is not { RollbackTo: null, Deployment: { } deployment })
+            return revision.HasSucceeded;
+        // A partial deployment also records the stack's other services, without waiting for them.
+        var untouched = revision.Services.ExceptBy(deployment.Services, service => service.Spec.Name);
+        return revision.HasSucceeded && !untouched.Any(service => IsUnproven(service.Spec, revision.Number));
+    }
 
     /// <summary>Services that run to completion do not count: a rollback keeps those of a failed revision.</summary>
     private bool IsUnproven(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
         && All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(spec.Name) == true)
-            is { HasSucceeded: false } requester
-        && requester.Services.Any(rev => rev.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(rev.Spec, spec));
+            is { HasSucceeded: false } failed
+        && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));
 
-    /// <summary>
-    /// Whether the stack differs from the revision. Ignores objects that are yet to be pruned, automatic rollbacks and
-    /// expired jobs.
-    /// </summary>
+    /// <summary>Compares with the stack, ignoring pending prunes, automatic rollbacks and expired jobs.</summary>
     private bool Differs(StackRevision? recorded)
     {
         recorded ??= new() { Stack = stack };

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>Finds published ports that collide with the gateway's. Claims are entries in the store's index.</summary>
+/// <summary>Finds published ports that collide with those of the gateway, the HTTP ingress proxy.</summary>
 public static class GatewayPorts
 {
     private const string Publishers = "tcp-publisher/";
@@ -12,15 +12,15 @@ public static class GatewayPorts
     public static GatewaySettings? SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
 
-    /// <summary>Indexes all TCP ports, because an object's claims cannot depend on the gateway's settings.</summary>
+    /// <summary>The object's keys in the store's index: all TCP ports, since keys cannot depend on settings.</summary>
     public static IEnumerable<string> ClaimsOf(IStoreObject value) =>
         PortsOf(value).Where(IsFixedTcp).Select(port => PrefixOf(port) + value.Key);
 
-    /// <summary>The prefixes of the claims of all objects that may collide.</summary>
+    /// <summary>The index key prefixes under which all objects that may collide are found.</summary>
     public static string[] PrefixesOf(GatewayPlacement gateway) =>
         [$"{Publishers}{gateway.HttpPort}/", $"{Publishers}{gateway.HttpsPort}/", Ranges];
 
-    /// <summary>If the gateway has constraints, the scheduler avoids collisions with per-node ports instead.</summary>
+    /// <summary>If the gateway runs only on some nodes, the scheduler keeps host-mode ports away from those.</summary>
     /// <returns>a port that the object cannot publish while any domain exists, or 0</returns>
     public static uint CollisionOf(IStoreObject value, GatewayPlacement gateway) =>
         value is Service || gateway.Constraints.IsEmpty ? CollisionOf(PortsOf(value), gateway) : 0;

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>The total reservations on one node. Maintained by Apply, so that no decision scans the tasks.</summary>
+/// <summary>The total reservations on one node. The store keeps it current, so no decision scans the tasks.</summary>
 public sealed record NodeUsage
 {
     public static NodeUsage None { get; } = new();
@@ -12,11 +12,11 @@ public sealed record NodeUsage
 
     public long MemoryBytes { get; init; }
 
-    /// <summary>Reserved units by <c>kind</c>.</summary>
+    /// <summary>The reserved amount of each kind of generic resource, such as GPUs.</summary>
     public ImmutableSortedDictionary<string, long> Generic { get; init; } =
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
-    /// <summary>The number of users of each named unit, <c>kind=unit</c>. Two tasks may overlap, as on ports.</summary>
+    /// <summary>The number of users of each named generic resource, <c>kind=unit</c>. Two tasks may overlap.</summary>
     public ImmutableSortedDictionary<string, int> Units { get; init; } =
         ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 
@@ -46,7 +46,6 @@ public sealed record NodeUsage
     }
 
     /// <summary>Counts a task that has not started, and so has reported no dynamic ports.</summary>
-    /// <param name="sign">+1 adds the task, -1 removes it</param>
     public NodeUsage With(ServiceSpec spec, TaskGrant? grant, int sign)
     {
         var reserved = spec.Template.TotalReservations();
@@ -67,7 +66,6 @@ public sealed record NodeUsage
         return next;
     }
 
-    /// <param name="sign">+1 adds the container, -1 removes it</param>
     public NodeUsage With(StandaloneContainer container, int sign) => !container.IsActive ? this : this with
     {
         Tasks = Tasks + sign,

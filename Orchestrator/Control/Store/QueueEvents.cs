@@ -5,8 +5,8 @@ using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string
 namespace Orchestrator.Control.Store;
 
 /// <summary>
-/// The events of fair-share queues. A hold sets a node's capacity aside for a pending task. These events need log
-/// format 15, so no manager before version 0.3 derives different ones.
+/// The events of fair-share scheduling queues. A hold sets a node's capacity aside for a pending task. All managers
+/// must derive the same events, so these need storage format 15, which excludes managers before version 0.3.
 /// </summary>
 internal static class QueueEvents
 {
@@ -14,7 +14,7 @@ internal static class QueueEvents
 
     public const string Hold = "hold";
 
-    /// <summary>Only for queue settings: every write under a quota also updates the namespace's row.</summary>
+    /// <summary>Emits only if queue settings change: quota accounting also updates the namespace's record.</summary>
     public static EventRule Settings { get; } = new(["update"], EmitSettings);
 
     public static void EmitTask(EventBatch batch, ServiceTask task)

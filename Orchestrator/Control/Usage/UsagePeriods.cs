@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Usage;
 
-/// <summary>Chooses the time between two reports of a node, so that the leader's work stays bounded.</summary>
+/// <summary>Chooses the interval of the nodes' resource usage reports, to bound the leader's work.</summary>
 public static class UsagePeriods
 {
     private const double ReportsPerSecond = 100;

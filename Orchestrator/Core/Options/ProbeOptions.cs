@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The options of a readiness, liveness, startup or role probe: one target, and the timing.</summary>
+/// <summary>The options of a Kubernetes-style probe, or of a role probe, which finds a database's primary.</summary>
 public sealed class ProbeOptions
 {
     private const int MaxRetries = 1000;
@@ -131,7 +131,7 @@ public sealed class ProbeOptions
         if (spec.Labels.Keys.Where(HasLabel).Except(labels).FirstOrDefault() is { } unknown)
             return $"label {unknown}: unknown probe setting: expected one of "
                 + string.Join(", ", labels.Select(label => label[Prefix.Length..]));
-        // Not part of the type, because a shorter period in a stored spec still applies.
+        // Checked here instead of when parsing, because a shorter period in a stored spec must still apply.
         foreach (var period in new[] { _interval, _timeout })
             if (period.Read(spec.Labels) < MinPeriod)
                 return $"label {period.Label}: must be at least {MinPeriod.TotalMilliseconds}ms";

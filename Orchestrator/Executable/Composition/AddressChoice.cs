@@ -10,8 +10,7 @@ namespace Orchestrator.Executable.Composition;
 internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
 {
     /// <param name="listen">as the user wrote it; empty = <paramref name="defaultListen"/></param>
-    /// <param name="advertise">as the user wrote it: an address, address:port or interface; empty = the host's only
-    /// address</param>
+    /// <param name="advertise">an address, address:port or interface; empty = the host's only address</param>
     /// <exception cref="FormatException">an address is malformed, or the user must specify one</exception>
     public static AddressChoice From(
         string listen, string advertise, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)

@@ -80,7 +80,6 @@ internal sealed class RunningManager : IAsyncDisposable
             peer => self()?._replica?.IsManager(peer) ?? false, context.Time);
     }
 
-    /// <summary>Listens on the cluster port, and then starts the Raft replica.</summary>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
     public static async Task<RunningManager> OpenAsync(

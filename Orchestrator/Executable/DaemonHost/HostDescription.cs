@@ -28,7 +28,6 @@ internal static class HostDescription
         Labels = [.. options.EngineLabels.Select(label => $"{label.Key}={label.Value}")],
     };
 
-    /// <summary>Adds the information that the runtime reports.</summary>
     public static LocalEngine With(this LocalEngine engine, NodeDescription runtime) => engine with
     {
         Runtime = runtime.Runtime,

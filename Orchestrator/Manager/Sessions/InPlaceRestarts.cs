@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>A Kubernetes pod with an <c>emptyDir</c> restarts its main container, and so keeps the data.</summary>
+/// <summary>Like the kubelet, restarts a pod's main container in place, to keep its emptyDir (scratch) data.</summary>
 internal static class InPlaceRestarts
 {
     /// <returns>the <see cref="Assignment.InPlaceRestart"/>; a null attempt limit means unlimited</returns>
@@ -17,7 +17,8 @@ internal static class InPlaceRestarts
         // A manifest cannot have such a policy: it was set on the service, and only the managers enforce it.
         if (spec.Template.Restart is { Condition: RestartCondition.None } or { MaxAttempts: > 0 })
             return null;
-        if (task.Run == 0)
+        var isJob = task.Run != 0;
+        if (!isJob)
             return new RestartPolicy { Condition = spec.Template.Restart?.Condition };
         return spec.Labels.ContainsKey(WorkloadLabels.RestartsOnFailure)
             ? new RestartPolicy

@@ -5,9 +5,7 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Clustering;
 
-/// <summary>
-/// Renews the node's certificate long before it expires, and as soon as the leader assigns another role or CA.
-/// </summary>
+/// <summary>Renews the node's certificate long before expiry, and at once if its role or CA changes.</summary>
 internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, TrustReconciler trust)
 {
     /// <summary>A timer cannot exceed a few weeks, and the wall clock may be changed.</summary>

@@ -10,7 +10,7 @@ internal sealed class NameBackends(NetworkView view)
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <summary>The services that are listed without a slot. The service mesh does not serve single slots.</summary>
+    /// <summary>Services listed whole (<c>db</c>). The mesh serves no single slot (replica, <c>db.2</c>).</summary>
     public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
         name.Spec.Services.Where(entry => !SlotTargets.HasSlot(entry)).SelectMany(entry => Find(name, entry));
 
@@ -24,7 +24,7 @@ internal sealed class NameBackends(NetworkView view)
         where address.Network == name.Spec.Network
         select new NameBackend(service, task, address, task.Serves || (name.Spec.PublishNotReady && task.IsDesired));
 
-    /// <summary>The ports of the name that lead to a mesh port of the service.</summary>
+    /// <summary>The name's ports whose target is a port of the service that the HTTP service mesh proxies.</summary>
     public static IEnumerable<MappedPort> MeshPortsOf(RoutedName name, RoutedService service)
     {
         var mesh = service.Http?.MeshPorts ?? [];

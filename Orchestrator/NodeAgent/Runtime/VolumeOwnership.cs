@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Makes the directory of a volume writable for containers that do not run as root.</summary>
+/// <summary>Makes a volume writable for containers that do not run as root, like Kubernetes' fsGroup.</summary>
 internal static class VolumeOwnership
 {
     /// <summary>Each level holds two file descriptors.</summary>
@@ -66,7 +66,7 @@ internal static class VolumeOwnership
     /// <summary>Applies <see cref="ContainerOptions.WorldWritableLabel"/>, if <see cref="IsNew"/> was true.</summary>
     public static void MakeWorldWritable(string directory) => File.SetUnixFileMode(directory, Everyone);
 
-    /// <summary>A database may restrict its data directory to 0700 or 0750, and refuse to start with more.</summary>
+    /// <summary>Also true if a database has since restricted the root to 0700 or 0750, as it needs to start.</summary>
     private static bool HasGroupApplied(VolumeEntry root, uint group) =>
         (root.Group == group && root.Mode.HasFlag(DirectoryAccess))
         || ((root.Mode & (UnixFileMode.GroupWrite | Others)) == 0 && !root.IsEmpty

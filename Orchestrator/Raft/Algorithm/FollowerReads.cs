@@ -1,7 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>A follower's pending ReadIndex requests, by ticket (request ID). Each completes exactly once, at the latest
-/// by timeout.</summary>
+/// <summary>A follower's ReadIndex requests, by ticket (request ID). Each completes or times out once.</summary>
 internal sealed class FollowerReads(RaftState state)
 {
     private readonly LinkedList<ForwardedRead> _waiting = [];

@@ -16,7 +16,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         }
     }
 
-    /// <summary>Sends each peer its missing entries, the commit index and the current read round.</summary>
+    /// <summary>Sends missing entries, the commit index and the heartbeat round that confirms a ReadIndex.</summary>
     public void SendAll(ulong round)
     {
         foreach (var progress in table.Members)
@@ -32,7 +32,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
             return false;
         }
         if (!state.Log.Contains(reply.Match) && reply.Match.Index >= state.Log.Base.Index)
-            return false;
+            return false; // the acknowledged entry is neither in this log nor compacted
         var hasAdvanced = progress.Acknowledge(reply.Match.Index);
         var canPipeline = progress.State == ProgressState.Snapshot
             ? progress.Match >= state.Log.Base.Index
@@ -90,7 +90,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         progress.OnAppendSent(state.Commit, round);
     }
 
-    /// <summary>Stale rejections are recognized by their index.</summary>
+    /// <summary>Ignores stale rejections. Otherwise probes backwards for the last entry that both logs share.</summary>
     private void OnRejection(ReplicationProgress progress, Message.AppendReply reply)
     {
         if (reply.Rejected <= progress.Match)

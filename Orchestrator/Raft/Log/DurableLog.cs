@@ -81,7 +81,6 @@ public sealed class DurableLog : IDisposable
 
     public void Dispose() => CloseActive();
 
-    /// <summary>Deletes segments newest first, then truncates the one that contains the index.</summary>
     private void TruncateFrom(ulong index)
     {
         Invariant.Require(index >= FirstIndex, "the log is never cut where it is not kept any more");

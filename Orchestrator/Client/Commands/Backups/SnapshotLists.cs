@@ -8,8 +8,8 @@ namespace Orchestrator.Client.Commands.Backups;
 internal sealed record SnapshotRow(string Volume, VolumeSnapshotDto Snapshot);
 
 /// <summary>
-/// Lists snapshots. A slot template is a volume name that expands to one volume per task slot. Its list combines the
-/// snapshots of all these volumes with the dumps that were saved under the template's name.
+/// Lists snapshots. A slot template is a volume name with a placeholder, which gives each replica its own volume. Its
+/// list combines the snapshots of all these volumes with the database dumps saved under the template's own name.
 /// </summary>
 internal static class SnapshotLists
 {
@@ -48,7 +48,7 @@ internal static class SnapshotLists
         Invocation run, string volume, CancellationToken ct)
     {
         var policy = volume.Length > 0 ? await VolumeBackupCommand.FindAsync(run, volume, ct) : null;
-        if (policy is { Members: "one" })
+        if (policy is { Members: "one" }) // the policy dumps only one replica, under the template's name
             return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
         if (!volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal))
             return ([volume], []);

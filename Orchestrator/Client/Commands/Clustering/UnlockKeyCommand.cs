@@ -9,7 +9,6 @@ internal static class UnlockKeyCommand
         Flags = [Flag.Switch("--rotate", "Rotate the unlock key"), Flag.Quiet("Only print the key")],
     };
 
-    /// <summary>Prints the key to stdout, and the explanation to stderr.</summary>
     public static async Task PrintAsync(Invocation run, CancellationToken ct)
     {
         var key = await KeyAsync(run, ct);

@@ -11,7 +11,8 @@ internal static class PodDeletion
     {
         if (KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name) is not { } pod)
             return false;
-        // Stacks can share a manifest name, so a repeated command could hit another Pod. A StatefulSet's stays unique.
+        // Stacks can share a name from a manifest, so a repeated command could delete another pod. Only a StatefulSet's
+        // pod, which has a TaskName, may be deleted by that name, because it stays unique.
         if (pod.Name != name && pod.TaskName is null)
             return false;
         if (!isDryRun)

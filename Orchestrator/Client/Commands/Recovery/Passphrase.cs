@@ -2,10 +2,7 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Commands.Recovery;
 
-/// <summary>
-/// Reads a backup's passphrase from a file, the environment or the terminal. It is never taken from the command line,
-/// which every user of the host can read.
-/// </summary>
+/// <summary>Reads a backup's passphrase. Never from the command line, which any user of the host can read.</summary>
 internal static class Passphrase
 {
     public const string Variable = "SWARMNET_PASSPHRASE";

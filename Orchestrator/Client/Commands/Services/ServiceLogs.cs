@@ -22,7 +22,6 @@ internal static class ServiceLogs
         ],
     };
 
-    /// <summary>The argument is looked up as a service first, then as a task ID.</summary>
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var lines = LogView.Selection(run) with { Task = run.Text("--task") };

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The requests for the secrets, or for the configs, of one namespace.</summary>
+/// <summary>A stack deployment's API requests for one kind of "file" (secrets or configs) in a namespace.</summary>
 internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, ImmutableArray<FileStep> files)
 {
     private readonly Dictionary<string, string> _ids = new(FileIds.Existing(files), StringComparer.Ordinal);
@@ -30,7 +30,7 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
     private StackRequest Write(FileStep file, SourceLocation location)
     {
         var wanted = file.Wanted!;
-        // A new version keeps the fields that are omitted, including that its data is a template.
+        // A new version inherits omitted fields, so templating must be turned off explicitly.
         if (file.Kind == FileStepKind.Replace)
             wanted = wanted with { Templating = wanted.Templating ?? new DriverDto { Name = "" } };
         var verb = file.Kind switch { FileStepKind.Create => "create", FileStepKind.Label => "update", _ => "rotate" };
@@ -43,7 +43,7 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
         };
     }
 
-    /// <summary>Services that wait for a job, and so get the new version only with their own update.</summary>
+    /// <summary>Services that the rotation must skip: they wait for a job, and are updated later.</summary>
     private string? Deferred(FileStep file)
     {
         if (file.Kind != FileStepKind.Replace)
@@ -88,6 +88,6 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
         }
     }
 
-    /// <summary>A file in use is kept while services are deployed: a failed update rolls back to it.</summary>
+    /// <summary>A file in use is no error while services are deployed: a failed update rolls back to it.</summary>
     private bool IsKept(CliException error) => error.Code == ErrorCodes.InUse && !ns.Steps.Services.IsEmpty;
 }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Completes the labels for domains and allow-lists with the stack's names and with <c>expose</c>.</summary>
+/// <summary>Validates a service's HTTP routing and allow-list labels, and resolves the stack's names in them.</summary>
 internal static class ServiceDomains
 {
     private const string Labels = "deploy.labels";
@@ -89,7 +89,7 @@ internal static class ServiceDomains
         return labels;
     }
 
-    /// <returns>the ends of a range, which are enough to make it ambiguous</returns>
+    /// <returns>for a range, only its two ends, which suffice to show that there are several ports</returns>
     private static int[] TcpPorts(YamlText text, Section service)
     {
         var parts = text.Text.Split('/');

@@ -2,7 +2,8 @@ using Orchestrator.Control.Scheduling.Loads;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <param name="TasksInBranches">the service's task count at each level of its placement preferences</param>
+/// <summary>A node that passes all scheduler filters for a group (identical pending tasks), with its rank.</summary>
+/// <param name="TasksInBranches">the service's task count in the node's zone, rack etc., per spread preference</param>
 internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, ImmutableArray<int> TasksInBranches)
 {
     public NodeScore ScoreIn(GroupNodes group) => new()
@@ -39,6 +40,7 @@ internal static class FittingOrder
             : InBranch(group, [.. nodes], group.Known, 0);
     }
 
+    /// <summary>Splits nodes by this level's spread preference (e.g. zones), sorts each branch, and merges.</summary>
     /// <param name="known">the branch's nodes that may have tasks of the group, including ineligible ones</param>
     private static List<FittingCandidate> InBranch(
         GroupNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> known, int level)

@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Where the data of one task requires or prefers the task to run.</summary>
+/// <summary>The nodes that a task requires or prefers for its local data, like a volume's node affinity.</summary>
 internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, ImmutableArray<NodeId> Preferred)
 {
     public static DataLocation Anywhere { get; } = new([], []);
@@ -20,12 +20,13 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         return null;
     }
 
-    /// <summary>Why no node with the required volumes accepts the task, and how to fix that.</summary>
+    /// <summary>Why no node with the required volumes accepts the task, the fix, and the events to retry on.</summary>
     public RefusalReason Refusal(GroupNodes group, CandidateTable table)
     {
         var volume = Required.FirstOrDefault(item => item.AllowsNoNode) ?? Required[0];
         if (volume.AllowsNoNode)
             return new($"{volume.Detail}", WakeEvents.All);
+        // Explain the best node: one that has all volumes, if there is any.
         var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
         if (MissingOn(id) is { } other)
             return new($"{volume}, but {other}: {ColocationAdvice(volume, other, id)}", WakeEvents.All);
@@ -88,6 +89,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public bool AllowsNoNode => IsAmbiguous || Hold is not null;
 
+    /// <summary>The command-line arguments that identify the volume, for suggested commands.</summary>
     public string Arguments => EngineNames.Arguments(Name);
 
     public RefusalDetail Detail => new(Hold ?? ToString(), Hold is not null ? "the task starts afterwards"

@@ -2,13 +2,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>The tasks that hold resources on each node, loaded on demand.</summary>
+/// <summary>The candidates for preemption: the tasks that hold resources on each node, loaded on demand.</summary>
 internal sealed class NodeOccupants(StateSnapshot state)
 {
     private readonly Dictionary<string, ImmutableArray<Occupant>> _byNode = new(StringComparer.Ordinal);
     private readonly Dictionary<ServiceId, int> _levels = [];
 
-    /// <summary>In eviction order. Excludes tasks placed in this run.</summary>
+    /// <summary>Lowest priority first, then youngest. Excludes tasks placed in this scheduler pass.</summary>
     public ImmutableArray<Occupant> Of(Node node)
     {
         if (!_byNode.TryGetValue(node.Key, out var occupants))

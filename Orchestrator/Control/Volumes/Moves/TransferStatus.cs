@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>The state of one volume transfer attempt. In memory only, so it is lost with the leadership.</summary>
+/// <summary>One attempt to copy a volume to another node, in passes. In memory only: lost with leadership.</summary>
 public sealed record TransferStatus
 {
     /// <summary>A step is running: opening the streams, starting the receiver, or a copy pass.</summary>
@@ -50,6 +50,6 @@ public enum TransferCommand
     Pass,
     FinalPass,
 
-    /// <summary>Runs before the step's changes are proposed. The other commands run after the commit.</summary>
+    /// <summary>Runs before the accompanying state changes are proposed. The others run after the commit.</summary>
     Close,
 }

@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// The complete configuration of a node's proxy. A proxy of an older version may still drain its connections, so these
-/// records only gain fields.
+/// The configuration of a node's HTTP proxy, which is both the gateway (ingress for domains) and the service mesh
+/// (calls between services). An older proxy may still drain its connections, so these records only gain fields.
 /// </summary>
 [MessagePackObject]
 public sealed record ProxyConfig
@@ -59,13 +59,13 @@ public sealed record ProxyService
 
     [Key(6)] public NetworkPolicy? Policy { get; init; }
 
-    /// <summary>See <see cref="RoutedService.BySource"/>.</summary>
+    /// <summary>Session affinity by client address.</summary>
     [Key(7)] public bool BySource { get; init; }
 
     [Key(8)] public ImmutableArray<MeshAlias> Aliases { get; init; } = [];
 }
 
-/// <summary>A port of a service name that leads to a mesh port of a service.</summary>
+/// <summary>Maps a port of a service name (like a Kubernetes Service) to a service's port in the mesh.</summary>
 [MessagePackObject]
 public sealed record MeshAlias
 {
@@ -75,7 +75,7 @@ public sealed record MeshAlias
 
     [Key(2)] public required int TargetPort { get; init; }
 
-    /// <summary>See <see cref="ServiceNameSpec.BySource"/>.</summary>
+    /// <summary>Session affinity by client address.</summary>
     [Key(3)] public bool BySource { get; init; }
 
     /// <summary>The port has left the mesh. The alias remains for the connections that are still open.</summary>
@@ -157,7 +157,7 @@ public sealed record ProxyRequest
     [Key(4)] public NodeContact Contact { get; init; }
 }
 
-/// <summary>Whether a proxy's configuration is kept up to date.</summary>
+/// <summary>The daemon's link to the managers, which shows whether a proxy's configuration is up to date.</summary>
 public enum NodeContact
 {
     /// <summary>The request does not change this state.</summary>
@@ -200,7 +200,7 @@ public sealed record ProxyReport
     /// <summary>The services that have had requests. Null unless requested.</summary>
     [Key(8)] public ProxyLoad? Load { get; init; }
 
-    /// <summary>See <see cref="ActivationRequest"/>.</summary>
+    /// <summary>The services that need a task, for scaling from zero: see <see cref="ActivationRequest"/>.</summary>
     [Key(9)] public ImmutableArray<ServiceId> Demand { get; init; } = [];
 
     /// <summary>The names of the routes whose latest requests have all failed at the tasks.</summary>
@@ -225,7 +225,7 @@ public sealed record ServiceLoad
     /// <summary>Counted on arrival. Restarts at zero if the service leaves the configuration and returns.</summary>
     [Key(1)] public long Admitted { get; init; }
 
-    /// <summary>Includes held requests, WebSockets and streams.</summary>
+    /// <summary>Includes queued requests, WebSockets and streams.</summary>
     [Key(2)] public int InFlight { get; init; }
 }
 

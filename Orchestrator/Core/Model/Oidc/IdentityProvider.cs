@@ -36,9 +36,7 @@ public sealed record IdentityProvider : IStoreObject, IRoleHolder
 
     [Key(11)] public ImmutableArray<ClaimRule> Rules { get; init; } = [];
 
-    /// <summary>
-    /// <see cref="Scopes"/> were set under version 0.3, which also requested <c>offline_access</c> if it was offered.
-    /// </summary>
+    /// <summary>The scopes were set by version 0.3, which also requested <c>offline_access</c> if offered.</summary>
     [Key(12)] public bool AddsOfflineScope { get; init; }
 
     public string Key => Name;

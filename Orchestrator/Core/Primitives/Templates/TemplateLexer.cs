@@ -18,7 +18,6 @@ public enum TemplateTokenKind
 /// <param name="FollowsSpace">the token is preceded by white space</param>
 public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text, int Position, bool FollowsSpace)
 {
-    /// <summary>The text including its dot or dollar sign.</summary>
     public string SourceText => Kind switch
     {
         TemplateTokenKind.Field => "." + Text,
@@ -30,7 +29,6 @@ public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text,
 /// <param name="Position">the zero-based index of the piece's first character</param>
 public abstract record TemplatePiece(int Position);
 
-/// <summary>Literal text outside actions.</summary>
 public sealed record TemplateLiteral(string Text, int Position) : TemplatePiece(Position);
 
 /// <summary>The tokens between <c>{{</c> and <c>}}</c>.</summary>

@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <summary>One engine's copy of an image.</summary>
 internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 {
-    /// <summary>Engines of different versions add other fields.</summary>
+    /// <summary>The config fields that are compared. Engines of different versions add others.</summary>
     private static readonly string[] Settings =
     [
         "Cmd", "Entrypoint", "Env", "ExposedPorts", "Healthcheck", "Labels", "StopSignal", "User", "Volumes",
@@ -28,7 +28,7 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
     public bool HasContentOf(EngineImage other) => Image.Text("Id") == other.Image.Text("Id")
         || ((UsesContainerd || other.UsesContainerd) && Content().SequenceEqual(other.Content()));
 
-    /// <summary>The containerd image store counts a load as tagging, so a worker's time is that of its copy.</summary>
+    /// <summary>On a containerd worker the tag time is that of the copying, so the build time is used.</summary>
     public bool IsNewerThan(EngineImage other) =>
         (UsesContainerd && !IsOnManager ? TicksOf(Image.Text("Created")) : Ticks) > other.Ticks;
 
@@ -70,7 +70,7 @@ internal static class ImageCopies
         var existing = present is null ? null : new EngineImage(target, present);
         if (existing is not null && (existing.HasContentOf(source) || existing.IsNewerThan(source)))
             return name;
-        // An archive loses the digest, and holds only one platform.
+        // Pull instead if the source is untrusted, or because an export loses the digest and holds only one platform.
         if (!source.IsOnManager || name.Contains('@')
             || source.Engine.Node!.Description.Platform != target.Node!.Description.Platform)
         {

@@ -260,7 +260,6 @@ internal static class NetworkMapper
     private static string WithPrefix(string address, string subnet) =>
         address + subnet[Math.Max(subnet.IndexOf('/', StringComparison.Ordinal), 0)..];
 
-    /// <summary>A task's MAC address is derived from its IPv4 address.</summary>
     private static string MacAddress(string address) => IPAddress.TryParse(address, out var parsed)
         ? "02:42:" + string.Join(
             ':', parsed.GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))

@@ -59,6 +59,7 @@ internal sealed class PluginEndpoints(ApiContext context)
         ClusterFormat.Require(manager, Formats.Plugins, "plugins");
         var local = FindLocal(manager.State, name);
         var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
+        // Changing only the failure policy bypasses a broken admission plugin, so no node's status may block it.
         var nodes = manager.State.Nodes.Values.Where(
             node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
         var survey = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);

@@ -115,7 +115,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var target = http.RouteText("id");
-        // A removal by full id would be treated as part of a stack removal.
+        // Clients remove a stack's services by full id, which ignores their dependents in the stack. A name does not.
         if (http.Flag("single"))
             target = Lookups.Service(manager.State, target).Spec.Name;
         Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, target, http.RequestAborted));
@@ -123,7 +123,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
     }
 
     /// <summary>Selects the request's registry credentials, or the stored ones if it has no header.</summary>
-    /// <param name="keepsPod">the client knows only the main image, so other images keep their credentials</param>
+    /// <param name="keepsPod">the request omits sidecars and init containers, so they keep their credentials</param>
     private static Func<Service, string> RegistryAuth(HttpContext http, bool keepsPod)
     {
         if (RegistryHeader.Text(http) is { } header)

@@ -11,7 +11,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     /// <summary>Only the newest snapshots are listed.</summary>
     private const int MaxSnapshots = 5000;
 
-    /// <summary>The total for all listed snapshots, so that they fit into one frame.</summary>
+    /// <summary>The total for all listed snapshots, so that they fit into one message to the manager.</summary>
     private const int MaxTagBytes = ResticStreamRequest.MaxFrameBytes * 3 / 4;
 
     private const string NoConfinement =
@@ -58,6 +58,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct)
     {
         var isPrecopy = request.Operation == ResticOperation.Precopy;
+        // Running tasks could lead a root restic to the host's files, unless this mount disables symlinks.
         using var mount = ConfinedMount.Create(directory);
         if (mount is null && Environment.IsPrivilegedProcess && request.Operation != ResticOperation.BackUpStopped)
             return isPrecopy
@@ -78,6 +79,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             [.. flags, "--", Path.GetFileName(directory)],
             call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, Vanished = vanished },
             ct);
+        // The other possible exit code means an incomplete snapshot, which is acceptable for a precopy.
         if (exit.Code == 0 || isPrecopy)
             return result with { StartedAt = startedAt };
         if (request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors)

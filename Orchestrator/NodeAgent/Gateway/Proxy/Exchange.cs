@@ -11,7 +11,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>One request and its outcome. The instance is reused for the next request of its connection.</summary>
+/// <summary>One proxied HTTP request and its outcome. Reused for the next request of its connection.</summary>
 internal sealed class Exchange
 {
     private readonly DefaultHttpContext _http = new();
@@ -60,7 +60,7 @@ internal sealed class Exchange
     /// <summary>The name that basic authentication has verified.</summary>
     public string? User { get; set; }
 
-    /// <summary>Null without forward authentication.</summary>
+    /// <summary>The headers and cookies from a forward authentication service; null without one.</summary>
     public Approval? Approval { get; set; }
 
     /// <summary>0 for the inferred port of each task.</summary>
@@ -73,7 +73,7 @@ internal sealed class Exchange
     /// <summary>The task of the last attempt.</summary>
     public Backend? Backend { get; set; }
 
-    /// <summary>Null unless the request has had to wait for a task.</summary>
+    /// <summary>The request's queue state; null unless it has had to wait for a ready task.</summary>
     public RequestHold? Hold { get; set; }
 
     public int Attempts { get; set; }

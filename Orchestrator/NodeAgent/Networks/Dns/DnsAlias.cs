@@ -29,7 +29,7 @@ internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain,
         return reply;
     }
 
-    /// <summary>Stops at the first malformed record.</summary>
+    /// <summary>The A or AAAA answers (RFC 1035, section 4.1). Stops at the first malformed record.</summary>
     private IEnumerable<DnsRecord> Addresses(byte[] reply)
     {
         var at = NameEnd(reply, DnsQuery.HeaderBytes) + 4;

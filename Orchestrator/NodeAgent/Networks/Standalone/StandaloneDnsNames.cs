@@ -41,9 +41,10 @@ internal sealed partial class StandaloneDnsNames(AgentContext agent, StandaloneA
                 await _changed.WaitAsync(ct);
                 continue;
             }
-            var all = checkedAll is not { } last || agent.Clock.GetElapsedTime(last) >= Interval;
-            var isDone = await ReportAsync(engine, [.. attached.Values.Where(row => all || row.Name.Length == 0)], ct);
-            if (isDone && all)
+            var checksAll = checkedAll is not { } last || agent.Clock.GetElapsedTime(last) >= Interval;
+            RoutedTask[] due = [.. attached.Values.Where(container => checksAll || container.Name.Length == 0)];
+            var isDone = await ReportAsync(engine, due, ct);
+            if (isDone && checksAll)
                 checkedAll = agent.Clock.GetTimestamp();
             await _changed.WaitAsync(isDone || RetryStep * retries > Interval ? Interval : RetryStep * retries, ct);
         }
@@ -89,8 +90,8 @@ internal sealed partial class StandaloneDnsNames(AgentContext agent, StandaloneA
     }
 
     /// <summary>
-    /// After a reboot a name would resolve to the container's former address too. An endpoint without a name may still
-    /// be joining, and is left to <see cref="StandaloneAttacher"/>.
+    /// Releases the address of a container whose endpoint is gone, as after a reboot, so that its name stops resolving
+    /// to it. A container without a name may still be joining, and is left to <see cref="StandaloneAttacher"/>.
     /// </summary>
     private async Task<bool> ReleaseIfRemovedAsync(RoutedTask container, CancellationToken ct)
     {

@@ -2,10 +2,7 @@ using Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Diagnoses a failed container start. Error messages and status codes vary between engine versions, so this class
-/// inspects the engine's state instead.
-/// </summary>
+/// <summary>Diagnoses a failed container start from the engine's state: its errors vary between versions.</summary>
 internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks networks)
 {
     private const string ContainerPrefix = "container:";

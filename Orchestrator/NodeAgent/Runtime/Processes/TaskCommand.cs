@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Runs a command on the host, in a task's network, environment, directory and user.</summary>
+/// <summary>Like <c>docker exec</c> for a host process task: same network, environment, directory and user.</summary>
 internal sealed class TaskCommand(ProcessPlan plan, int pid)
 {
     /// <summary>On timeout, kills the command and its descendants.</summary>

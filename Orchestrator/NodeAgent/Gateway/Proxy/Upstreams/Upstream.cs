@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Reporting;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>A service, with the state that outlives changes of the configuration. Gateway and mesh share it.</summary>
+/// <summary>The proxy's state for one service (backends, limits, counters), kept across config changes.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds no resource.")]
 internal sealed class Upstream(ProxyService service, TimeProvider time)
 {
@@ -36,7 +36,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     /// <summary>The service has left the configuration.</summary>
     public bool IsClosed => _isClosed;
 
-    /// <summary>Cancelled when the last task has left the routes, and queued requests wait for it to stop.</summary>
+    /// <summary>Cancelled when requests are queued until the last task has stopped. Ends its open streams.</summary>
     public CancellationToken Outage => _outage.Token;
 
     /// <summary>Completes with the next configuration.</summary>
@@ -62,7 +62,8 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
             || !next.Http.Routes.SequenceEqual(_service.Http.Routes))
             Failures.Clear(); // earlier failures do not apply to a new task or port
 
-        // A request that finds no task must find the hold (queueing) policy: set it before the pool, remove it after.
+        // Hold is the policy for queueing requests while no task is ready. A request that finds the pool empty must
+        // see it, so it is set before the pool changes, and removed afterwards.
         if (next.Http.Hold is not null)
             _service = next;
         _pool = new BackendPool(
@@ -86,8 +87,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
         Interlocked.Exchange(ref _changed, null)?.SetResult();
     }
 
-    /// <summary>Records a request.</summary>
-    /// <returns>whether it is the first one after <see cref="HoldPolicy.QuietTime"/> without requests</returns>
+    /// <summary>Records a request; true if it follows <see cref="HoldPolicy.QuietTime"/> without any.</summary>
     public bool EndsIdlePeriod(long now) => Interlocked.Exchange(
         ref _quietAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
 
