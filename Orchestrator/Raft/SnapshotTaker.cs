@@ -4,19 +4,19 @@ namespace Orchestrator.Raft;
 
 /// <summary>Decides when to take a snapshot, and how much of the log to keep. Used by the node's loop only.</summary>
 /// <remarks>
-/// Kept entries serve slightly lagging members, since they are cheaper to send than a snapshot. During a key rotation
-/// they are kept in memory only, and any new entry triggers a snapshot. The old key's files can be deleted once the
-/// latest two snapshots and the log after the older one use the new key.
+/// The newest entries are kept for lagging members, since they are cheaper to send than a snapshot. While the disk
+/// encryption key is rotated, they are kept in memory only, and any new entry triggers a snapshot. The old key's files
+/// can be deleted once the latest two snapshots and the log after the older one use the new key.
 /// </remarks>
 internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
 {
     /// <summary>Caps the snapshots per key rotation. Two suffice, or three if one was already in progress.</summary>
     private const int MaxPerKey = 4;
 
-    /// <summary>A state up to this size is cheap to snapshot, however little of the log that compacts.</summary>
+    /// <summary>Up to this size in bytes, a snapshot is cheap even if it compacts little of the log.</summary>
     private const long SmallState = 4 * 1024 * 1024;
 
-    /// <summary>A restart replays the log, so the log may grow only to a large state's size divided by this.</summary>
+    /// <summary>A larger state is snapshotted once the log, which a restart replays, is a quarter its size.</summary>
     private const int StateToLogRatio = 4;
 
     private readonly Queue<Recent> _recent = [];

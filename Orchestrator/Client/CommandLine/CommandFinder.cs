@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.CommandLine;
 
-/// <param name="Args">words after the command</param>
 /// <param name="Depth">the number of words in the command's path</param>
 /// <param name="Aliases">the other full paths of the command</param>
 internal sealed record FoundCommand(

@@ -17,10 +17,7 @@ internal static class TextFormat
     public static string Labels(IReadOnlyDictionary<string, string>? labels) =>
         string.Join(',', labels?.Select(label => $"{label.Key}={label.Value}") ?? []);
 
-    /// <summary>
-    /// The task's slot, starting at 1; null if the task is identified by its node. For a job's task, Docker's own
-    /// slot number is one less.
-    /// </summary>
+    /// <summary>The slot, from 1 (Docker's is one less for a job); null for a task identified by its node.</summary>
     public static string? Slot(TaskDto task) => task.Labels?.GetValueOrDefault(LabelNames.Slot)
         ?? (task.Slot > 0 ? task.Slot.ToString(CultureInfo.InvariantCulture) : null);
 

@@ -19,7 +19,6 @@ internal static class MultiContextRun
         _ => false,
     };
 
-    /// <param name="run">runs the command with the given options and context</param>
     /// <returns>the exit code of the first failure</returns>
     public static async Task<int> RunAsync(
         string[] names, GlobalOptions options, CliContext context, Func<GlobalOptions, CliContext, Task<int>> run)

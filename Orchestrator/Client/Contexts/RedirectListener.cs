@@ -64,7 +64,6 @@ internal sealed class RedirectListener : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
-    /// <returns>null unless the request is a GET of the callback with the expected state</returns>
     private static NameValueCollection? CallbackQuery(string head, string state)
     {
         if (head.Split(' ', 3) is not ["GET", var target, _] || target.Split('?', 2) is not [Route, var text])

@@ -15,6 +15,7 @@ public sealed record StackPlan
 
     public required ImmutableArray<PlannedFile> Configs { get; init; }
 
+    /// <summary>DNS names for groups of services, like Kubernetes Services.</summary>
     public ImmutableArray<PlannedServiceName> ServiceNames { get; init; } = [];
 
     public ImmutableArray<PlannedBackup> Backups { get; init; } = [];

@@ -1,12 +1,12 @@
 namespace Orchestrator.Contracts;
 
-/// <summary>The defaults and limits of a service name. Clients also use them to validate a stack.</summary>
+/// <summary>Defaults and validation of a service name (like a Kubernetes Service), for managers and clients.</summary>
 public static class ServiceNameRules
 {
     public const int MaxServices = 100;
     public const int MaxPorts = 100;
 
-    /// <summary>Each such port has a table of up to 8,192 entries on every node.</summary>
+    /// <summary>With session affinity by source IP, each port needs up to 8,192 table entries on every node.</summary>
     public const int MaxPortsBySource = 8;
 
     public const int MaxPerNamespace = 1000;
@@ -63,6 +63,7 @@ public static class ServiceNameRules
             ?? (FindDuplicate(spec.Services!) is { } duplicate ? $"Services: {duplicate} is listed twice" : null),
     };
 
+    /// <param name="entry">a service, or one replica of it: <c>db</c> or <c>db.1</c></param>
     private static string? EntryProblem(string entry)
     {
         var parts = entry.Split('.');

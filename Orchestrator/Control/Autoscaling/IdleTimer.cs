@@ -7,12 +7,12 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Autoscaling;
 
 /// <summary>
-/// Decides whether one service with a minimum of 0 needs a task. Only time that this instance has seen to be idle
-/// counts, so a new leader waits for the whole idle time.
+/// Decides when one service with <c>--autoscale min=0</c> scales to zero, and when it needs a task again (activation).
+/// Only idle time that this instance has observed counts, so a new leader waits for the whole idle time.
 /// </summary>
 public sealed class IdleTimer
 {
-    /// <summary>A longer time between two calls may hide requests, or is a step of the clock.</summary>
+    /// <summary>A longer gap between calls restarts the timer: it may hide requests, or be a clock jump.</summary>
     public static readonly TimeSpan MaxGap = TimeSpan.FromSeconds(15);
 
     /// <summary>An activation request that is not repeated expires, as when the quota has refused a task.</summary>
@@ -38,6 +38,7 @@ public sealed class IdleTimer
             _requestedAt = now;
         (_isRequested, _checkedAt, _revision) = (false, now, service.Revision);
         var isActivated = _requestedAt is { } at && now >= at && now - at < RequestTtl;
+        // An update of an idle service needs one task, to verify the new template.
         if (isActivated || state.AwaitsVerification(service) || !ActivationOptions.ScalesToZero(service.Spec))
         {
             _idleSince = null;
@@ -51,7 +52,7 @@ public sealed class IdleTimer
         var isIdle = now - _idleSince is { } idle
             && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
         if (!isIdle && state.ReplicasOf(service) > 0)
-            return ZeroDemand.None;
+            return ZeroDemand.None; // neither scale to zero nor activate
         // A proxy of version 0.2 or earlier would not queue the requests for a service without tasks.
         return HasOlderProxy(state) ? ZeroDemand.Wanted : ZeroDemand.Idle;
     }

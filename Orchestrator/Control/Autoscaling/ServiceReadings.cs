@@ -11,10 +11,7 @@ public sealed record QueryResult(double Value, string Problem = "")
     public static QueryResult Failed(string problem) => new(double.NaN, problem);
 }
 
-/// <summary>
-/// Reads a service's metrics by slot, so that the second task of a slot, during an update, a move or a canary, adds its
-/// load but does not count as a replica.
-/// </summary>
+/// <summary>Reads metrics by slot: a slot's second task (update, move or canary) adds load, but no replica.</summary>
 public static class ServiceReadings
 {
     /// <summary>Kubernetes' CPU initialization period: an unready task's CPU use is ignored for this long.</summary>

@@ -6,9 +6,10 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Finds siblings: the volumes that the same task writes to. Specs count as well as tasks, so the result holds at zero
-/// replicas and for volumes that do not exist. Names have no namespace prefix. Pure.
+/// Finds siblings: volumes that the same task writes to, and that are therefore backed up together. Specs count as well
+/// as tasks, so the result holds at zero replicas and for volumes that do not exist. Pure.
 /// </summary>
+/// <remarks>A copy is a volume's data on one node. Volume names have no namespace prefix.</remarks>
 public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -35,7 +36,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
             .Where(name => name != volume).Distinct().Order(StringComparer.Ordinal);
     }
 
-    /// <summary>The siblings that pass the test, their siblings that do, and so on.</summary>
+    /// <summary>The siblings, their siblings and so on, following only the volumes that the filter includes.</summary>
     public List<string> Connected(string volume, Func<string, bool> includes)
     {
         List<string> found = [volume];
@@ -45,7 +46,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         return found[1..];
     }
 
-    /// <summary>The other volumes that a backup of this copy saves in the same stop.</summary>
+    /// <summary>The other volumes that are backed up while the tasks are stopped for this copy's backup.</summary>
     public List<string> SavedWith(Volume copy) => Connected(copy.DisplayName, name =>
         _catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
         && BackupCatalog.ActiveCopies(state, ns, name) is [{ IsCreated: true } other]
@@ -58,7 +59,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
             return [];
         var ofSlots = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => state.VolumesOn(copy.NodeId)
             .Where(other => other.IsActive && other.Namespace == ns && other.Slots.Intersect(copy.Slots).Any()));
-        // A volume that was reset or removed has no slots.
+        // A volume that was reset or removed records no slots, so also take the volumes of its last backup.
         var last = _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
         var ofLastSet = last is null ? [] : RunGroups.RunsOf(state, last);
         return ofSlots.Select(copy => copy.DisplayName).Union(ofLastSet.Select(run => run.Volume))
@@ -69,15 +70,16 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         .Where(entry => !entry.Mount.ReadOnly && VolumeMounts.IsLocal(entry.Mount))
         .Select(entry => EngineNames.DisplayName(entry.Name)).ToArray();
 
-    /// <summary>The slots that mount the volume, found by trying each slot number that its name suggests.</summary>
+    /// <summary>The slots (replicas) whose spec mounts the volume, each with all its mounts.</summary>
     private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsOf(string volume)
     {
         var name = EngineNames.Of(ns, volume);
-        // A template puts the slot, or the ordinal before it, into the name.
+        // Guess slots from the numbers in the names: each may be .Task.Slot, or .Task.Ordinal, which is one less.
         var slots = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => copy.Slots).Append(volume)
             .SelectMany(text => Numbers().Matches(text))
             .Select(number => int.Parse(number.ValueSpan, CultureInfo.InvariantCulture))
             .SelectMany(number => new[] { number, number + 1 }).Append(1).Where(slot => slot > 0).Distinct().ToArray();
+        // If a mount's name does not depend on the slot, only slot 1 and the slots recorded in a copy count.
         return from service in Services
                from slot in slots
                let mounts = VolumeMounts.Of(service.Spec, service.Id, slot)

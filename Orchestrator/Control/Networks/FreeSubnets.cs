@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Networks;
 /// <summary>Chooses IPv4 subnets that no network has, and if possible no node has a route to. Pure.</summary>
 public sealed class FreeSubnets
 {
-    /// <summary>Used instead of the default pool when the hosts route all that is left of it.</summary>
+    /// <summary>Used when every free subnet of the default pool overlaps a route of some host.</summary>
     private static readonly ImmutableArray<AddressBlock> SparePools =
         [AddressBlock.Parse("172.16.0.0/12"), AddressBlock.Parse("192.168.0.0/16")];
 
@@ -39,7 +39,7 @@ public sealed class FreeSubnets
     /// Takes the first free subnet. If every one overlaps a route, the widest routes are disregarded first: they are
     /// the least likely to have a host at any given address.
     /// </summary>
-    /// <param name="prefix">the preferred size; the result may be as small as the cluster's subnet size</param>
+    /// <param name="prefix">the preferred prefix length; the result's may be up to the cluster's subnet size</param>
     /// <returns>null when the pools are exhausted</returns>
     public AddressBlock? Take(int prefix)
     {

@@ -5,10 +5,10 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
 
-/// <summary>Chooses the task to evict from a node under memory pressure.</summary>
+/// <summary>Chooses the task to evict from a node under memory pressure, like the kubelet's eviction.</summary>
 internal static class MemoryVictims
 {
-    /// <summary>A task that is less far above its reservation is not worth an interruption.</summary>
+    /// <summary>In bytes. A task that exceeds its memory reservation by less is not worth evicting.</summary>
     internal const long MinExcess = 16 << 20;
 
     /// <summary>The minimum time between two evictions, so that the replacement of the first can start.</summary>
@@ -20,7 +20,7 @@ internal static class MemoryVictims
     /// </summary>
     internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>A task was evicted from the node, and the samples do not show the result yet.</summary>
+    /// <summary>An eviction was recent, or its task is still stopping or still appears in the usage report.</summary>
     public static bool AwaitsEffect(ReconcileContext context, Node node) =>
         context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(task =>
             (context.Now - task.Eviction!.At).Duration() < MinInterval
@@ -32,15 +32,17 @@ internal static class MemoryVictims
     public static ServiceTask? Choose(ReconcileContext context, Node node)
     {
         var (state, tasks) = (context.State, context.State.TasksOn(node.Id));
-        if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report
-            || report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
-                || task.Status.State.IsTerminal() || Occupant.Of(state, task).LeavesSoon(state, context.Now)))
-            return null; // the report still counts memory that is being released
+        if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report)
+            return null;
+        var countsEndingTask = report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
+            || task.Status.State.IsTerminal() || Occupant.Of(state, task).LeavesSoon(state, context.Now));
+        if (countsEndingTask)
+            return null; // its memory is being released, which may end the shortage
         var protectedLevel = tasks.Values.Where(task => IsInCooldown(context, task))
             .Min(task => (int?)Priority.Of(state, task).Level);
-        var gate = new AvailabilityGate(state, context.Now);
+        var gate = new AvailabilityGate(state, context.Now); // enforces disruption budgets
         var victims = tasks.Values.Select(task => AsVictim(context, task)).OfType<Victim>()
-            .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= protectedLevel))
+            .Where(victim => victim.Excess >= MinExcess && (protectedLevel is null || victim.Level < protectedLevel))
             .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
         // If all of them together cannot end the shortage, its cause is outside the tasks that may be evicted.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
@@ -53,7 +55,8 @@ internal static class MemoryVictims
             + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
     }
 
-    /// <summary>Tasks that share its network or volumes leave with the task, and so count with it.</summary>
+    /// <summary>Tasks that share the task's network or volumes are evicted with it, so their memory counts.</summary>
+    /// <returns>null if the task cannot be evicted, as when it or a sharing task is tied to the node</returns>
     private static Victim? AsVictim(ReconcileContext context, ServiceTask task)
     {
         var state = context.State;
@@ -74,6 +77,7 @@ internal static class MemoryVictims
         && (context.Now - (task.RunningSince ?? task.Meta.CreatedAt)).Duration() < Cooldown
         && (context.State.Task(restart.Replaces) is not { } predecessor || MemoryPressure.HasEvicted(predecessor));
 
+    /// <param name="Level">the highest priority among the task and the tasks evicted with it</param>
     private sealed record Victim(ServiceTask Task, int Level, long Used, long Reserved)
     {
         public long Excess => Used - Reserved;

@@ -16,7 +16,7 @@ public static class TaskEnds
     public static bool HasFailed(ServiceTask task) =>
         task.Status.State is TaskState.Failed or TaskState.Rejected && CountsAsFailure(task);
 
-    /// <summary>Orphaned: an isolated node stopped the task, the engine never ran it, or the node is lost.</summary>
+    /// <summary>A task is Orphaned if its isolated node stopped it, it never ran, or its node is lost.</summary>
     public static StopCause CauseOf(ServiceTask ended) => ended.Status
         is { State: TaskState.Orphaned } or { Details.Kind: TaskErrorKind.HostEvent or TaskErrorKind.EngineEvent }
         ? StopCause.HostEvent

@@ -20,6 +20,5 @@ internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, Date
             Attributes = attributes,
         });
 
-    /// <summary>The previous event log with this batch appended.</summary>
     public EventLog ToLog() => _events is null ? before.Events : before.Events.With(_events);
 }

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Control.Usage;
 
-/// <summary>A <see cref="UsageSnapshot"/> as the leader sends it to another manager.</summary>
+/// <summary>The wire format of a <see cref="UsageSnapshot"/>, which the leader sends to other managers.</summary>
 [MessagePackObject]
 public sealed record UsageTransfer
 {
@@ -60,6 +60,7 @@ public sealed record TransferredNode
     [Key(3)] public UsageRates? Prediction { get; init; }
 }
 
+/// <summary>The typical resource usage of one task of a service.</summary>
 [MessagePackObject]
 public sealed record TransferredTypical
 {

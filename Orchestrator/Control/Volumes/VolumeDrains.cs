@@ -5,11 +5,10 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Which tasks a node still runs although it is drained or paused, because of their volumes. Pure.</summary>
 internal static class VolumeDrains
 {
-    /// <summary>The node's drain moves volumes, and the task stays until its volumes have moved.</summary>
+    /// <summary>Under <c>drain --move-volumes</c>, a task stays until the volumes that it uses have moved.</summary>
     public static bool KeepsTask(StateSnapshot state, Node node, ServiceTask task) =>
         Draining.MoveRequestOf(node) is not null && task.PinnedNode is null
-        && (HasDataOn(state, node, task) || (task.Grant?.Shared ?? []).Any(
-            shared => state.Task(shared.TaskId) is { } owner && KeepsTask(state, node, owner)));
+        && (HasDataOn(state, node, task) || SharesWithKeptTask(state, node, task));
 
     /// <summary>
     /// A task whose data is on this node may be placed there despite the node's availability or a full disk.
@@ -17,9 +16,16 @@ internal static class VolumeDrains
     /// </summary>
     public static bool MayReturn(StateSnapshot state, Node node, ServiceTask task) =>
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
-            || (node.Spec.Availability != Availability.Drain && task.Restart is { } restart
-                && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
-                && VolumeHolds.HasStopped(old)));
+            || (node.Spec.Availability != Availability.Drain && ReplacesTaskStoppedForVolume(state, node, task)));
+
+    /// <summary>The task uses the network or volumes of another task that stays.</summary>
+    private static bool SharesWithKeptTask(StateSnapshot state, Node node, ServiceTask task) =>
+        (task.Grant?.Shared ?? []).Any(shared => state.Task(shared.TaskId) is { } owner
+            && KeepsTask(state, node, owner));
+
+    private static bool ReplacesTaskStoppedForVolume(StateSnapshot state, Node node, ServiceTask task) =>
+        task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
+        && VolumeHolds.HasStopped(old);
 
     /// <summary>A service with <c>--volume-failover</c> keeps a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>

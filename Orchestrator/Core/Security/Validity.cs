@@ -11,10 +11,7 @@ public readonly record struct Validity(DateTimeOffset NotBefore, DateTimeOffset 
 
     public bool Contains(DateTimeOffset now) => now >= NotBefore && now <= NotAfter;
 
-    /// <summary>
-    /// The renewal time, between 50 % and 80 % of the validity period. The jitter spreads out nodes that joined
-    /// together, and the remaining time covers a long manager outage.
-    /// </summary>
+    /// <summary>At 50-80 %: jitter spreads nodes that joined together; the rest covers a long manager outage.</summary>
     /// <param name="random">a random number in [0, 1), drawn once for each certificate</param>
     public DateTimeOffset RenewAt(double random) => NotBefore + ((NotAfter - NotBefore) * (0.5 + (0.3 * random)));
 

@@ -36,7 +36,6 @@ public readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : st
     };
 }
 
-/// <summary>A placeholder for a type without a formatter. Throws when used.</summary>
 internal sealed class MissingFormatter<T> : IMessagePackFormatter<T>
 {
     public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
@@ -264,7 +263,6 @@ public static class EmptyRecord
     }
 }
 
-/// <summary>The tag that identifies which member of a union follows.</summary>
 internal static class UnionTag
 {
     /// <param name="slots">the length of the array that the reader has entered</param>

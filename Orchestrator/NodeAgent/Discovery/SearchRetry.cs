@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>Repeats a search with backoff. A change of a watched file ends the pause.</summary>
+/// <summary>Retries the discovery of managers with backoff. A change to a watched file resets the backoff.</summary>
 /// <param name="action">for the log, such as "join a cluster"</param>
 internal sealed partial class SearchRetry(
     string action, Backoff backoff, ImmutableArray<string> watchedFiles, TimeProvider time, ILogger logger)
@@ -15,7 +15,7 @@ internal sealed partial class SearchRetry(
     private readonly Randomness _jitter = new();
     private volatile string _problem = "";
 
-    /// <summary>Why the last round failed; empty if it did not, or while no search runs.</summary>
+    /// <summary>Why the last attempt failed; empty if it did not, or while no discovery runs.</summary>
     public string Problem => _problem;
 
     /// <param name="round">returns the problem, or null</param>
@@ -46,7 +46,7 @@ internal sealed partial class SearchRetry(
         _problem = "";
     }
 
-    /// <summary>A round contacts untrusted servers, whose responses must not crash the daemon.</summary>
+    /// <summary>An attempt contacts untrusted servers, whose responses must not crash the daemon.</summary>
     private async Task<string?> TryAsync(Func<CancellationToken, Task<string?>> round, CancellationToken ct)
     {
         try

@@ -26,10 +26,7 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>The path of the host's network namespace; empty for the daemon's own.</summary>
     public string HostNetns { get; init; } = "";
 
-    /// <summary>
-    /// Path of a userspace WireGuard implementation such as <c>wireguard-go</c>, from the environment variable
-    /// <c>SWARMNET_WIREGUARD</c>. Empty to use the kernel's.
-    /// </summary>
+    /// <summary>Path of a userspace WireGuard such as <c>wireguard-go</c>; empty to use the kernel's.</summary>
     public string WireGuardProgram { get; init; } = Environment.GetEnvironmentVariable("SWARMNET_WIREGUARD") ?? "";
 
     /// <summary>The WireGuard interface for all encrypted traffic.</summary>

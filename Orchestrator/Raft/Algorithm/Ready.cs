@@ -3,9 +3,7 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>The work that the core has produced since the previous call. The parts are independent.</summary>
 internal sealed record Ready
 {
-    /// <summary>
-    /// Send immediately, in order per receiver. Messages that depend on a flush appear only after it has completed.
-    /// </summary>
+    /// <summary>Send now, in order per receiver. A message that depends on a flush appears only after it.</summary>
     public ImmutableArray<Message> Messages { get; init; } = [];
 
     /// <summary>
@@ -14,9 +12,7 @@ internal sealed record Ready
     /// </summary>
     public Flush? Flush { get; init; }
 
-    /// <summary>
-    /// Committed and locally durable. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.
-    /// </summary>
+    /// <summary>Durable here too. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.</summary>
     public ImmutableArray<LogEntry> Committed { get; init; } = [];
 
     /// <summary>Reads that may be answered once the state machine has applied their index.</summary>

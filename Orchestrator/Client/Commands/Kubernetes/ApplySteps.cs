@@ -7,10 +7,11 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored Kubernetes
-/// objects into a stack, before and after the change. Objects that the command names are sent in full; the others get
-/// only the difference. An origin is an object's <c>Kind/name</c>, and a file is a secret or config. Pure.
+/// Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace, by translating its stored Kubernetes
+/// objects into a stack before and after the command. Targets (objects that the command applies or deletes) are sent
+/// in full; other objects get only the difference between the two translations. Pure.
 /// </summary>
+/// <remarks>An origin is an object's <c>Kind/name</c>. A file is a secret or config.</remarks>
 internal sealed class ApplySteps
 {
     private readonly StackState _state;
@@ -47,7 +48,7 @@ internal sealed class ApplySteps
     /// <summary>The part of the translation that is to be sent.</summary>
     public StackPlan Plan { get; }
 
-    /// <summary>The quota update, in which -1 removes a limit; null unless the command names a ResourceQuota.</summary>
+    /// <summary>The quota update, in which -1 removes a limit; null unless a ResourceQuota is a target.</summary>
     public QuotaDto? Quota => !_named.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
         ? null
         : new QuotaDto
@@ -73,7 +74,7 @@ internal sealed class ApplySteps
             yield return new(error.Location, $"ignored until it is applied again or deleted: {error.Text}", false);
     }
 
-    /// <summary>Workloads that the command does not name, but that would start on other data.</summary>
+    /// <summary>Workloads that are not targets, but would lose a volume or host path that they mount now.</summary>
     public IEnumerable<ServiceSpecDto> StorageChanges => Plan.Services.Select(service => service.Spec)
         .Where(spec => !IsNamed(spec.Labels) && Storage(LiveService(spec.Name)!.Spec).Except(Storage(spec)).Any());
 
@@ -102,7 +103,8 @@ internal sealed class ApplySteps
     public StackSteps Diff(StackState state)
     {
         var steps = StackSteps.Diff(Plan, state, prunes: false).WithPruning(_after.Stack, state);
-        // The translation need not list the files of a stored Secret or ConfigMap, so only named ones lose any.
+        // Pruning removes all that the new translation lacks. Keep only the removals that this command causes.
+        // The translation need not list the files of a stored Secret or ConfigMap, so only targets lose any.
         return steps with
         {
             Removed = steps.Removed.RemoveAll(service => !IsNamed(service.Spec.Labels)
@@ -143,6 +145,7 @@ internal sealed class ApplySteps
         };
     }
 
+    /// <returns>a target as is; another service with the difference merged into its live spec; null to skip</returns>
     private PlannedService? ToSend(PlannedService service)
     {
         var name = service.Spec.Name;
@@ -156,7 +159,7 @@ internal sealed class ApplySteps
         var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
         var raisesMinimum = after.Mode is { Replicated.Replicas: null }
             && service.MinReplicas > (before.MinReplicas ?? 0);
-        // An autoscaler that the command names is sent in full, regardless of the stored one.
+        // An autoscaler that is a target is compared with the live service, not with the stored autoscaler.
         var basis = HasNamedAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
         if (!raisesMinimum && SpecMerge.AreSame(basis, after))
             return null;
@@ -193,7 +196,7 @@ internal sealed class ApplySteps
         return !ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name);
     }
 
-    /// <summary>The files of named objects, and those that the services refer to.</summary>
+    /// <summary>The files of targets, and the other files that the services use, as external references.</summary>
     private ImmutableArray<PlannedFile> Files(
         ImmutableArray<PlannedFile> planned, ImmutableArray<PlannedService> services,
         Func<ServiceSpecDto, IEnumerable<string>> mounted, Func<ServiceSpecDto, string, bool> isUsed)

@@ -62,8 +62,8 @@ internal sealed class AddPlanner(
     private readonly Dictionary<IPAddress, string> _plannedAddresses = [];
 
     /// <param name="name">the host as the user named it</param>
+    /// <param name="facts">what a script found on the host: its programs, addresses and configuration</param>
     /// <param name="info">null if no daemon responds</param>
-    /// <param name="initsCluster">the host creates the cluster</param>
     /// <exception cref="CliException">all reasons why the host cannot be added</exception>
     public AddPlan Plan(string name, MachineFacts facts, InfoDto? info, bool initsCluster)
     {
@@ -85,7 +85,7 @@ internal sealed class AddPlanner(
         if (step != MembershipStep.JoinAsWorker && facts.Has("cluster-port") && !facts.Has("listen-addr"))
             problems.Add("TCP port 2377 is in use, perhaps by Docker's swarm mode. Free it, or set \"listen-addr\" in "
                 + "/etc/swarmnet/swarmnet.json.");
-        // On a manager, the setting would replace another address at the next start.
+        // On a manager, advertise-addr in the daemon's configuration would override the flag at the next start.
         var isConfigured = step != MembershipStep.JoinAsWorker && facts.Has("advertise-addr");
         if (isConfigured && advertise is not null)
             warnings.Add("the daemon's own advertise-addr setting applies instead of --advertise-addr");

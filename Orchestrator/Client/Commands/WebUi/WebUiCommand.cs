@@ -2,7 +2,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.WebUi;
 
-/// <summary>Opens the web UI, and manages its access tokens.</summary>
 internal static class WebUiCommand
 {
     public static CliCommand Build() => new(
@@ -82,7 +81,6 @@ internal static class WebUiCommand
         DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
             ? seconds : throw new FormatException("the lifetime must be at least 1s");
 
-    /// <returns>the port to forward if the user is in an SSH session and the URL is loopback; otherwise null</returns>
     private static string? PortToForward(Invocation run, string address) =>
         !string.IsNullOrEmpty(run.Context.Variable("SSH_CONNECTION"))
             && new Uri(address) is { IsLoopback: true } uri ? Numbers.Text((ulong)uri.Port) : null;

@@ -43,7 +43,7 @@ internal static class ContainerSecurity
         Field Inherited(string key)
         {
             var shared = pod[key];
-            // Kubernetes ignores an overridden value too, so it needs no warning.
+            // Reading a field marks it as translated, so an overridden one gets no warning. Kubernetes ignores it too.
             foreach (var (name, _) in shared.Entries)
                 _ = shared[name];
             return context[key].Exists ? context[key] : shared;

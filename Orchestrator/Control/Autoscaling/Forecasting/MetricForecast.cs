@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
-/// <summary>Values are totals for the service, in cores, bytes or requests per second.</summary>
+/// <summary>A forecast for predictive autoscaling, in cores, bytes or requests/s for the whole service.</summary>
 public sealed record MetricForecast(AutoscaleMetric Metric, Forecast Forecast)
 {
     public string Describe(DateTimeOffset now)

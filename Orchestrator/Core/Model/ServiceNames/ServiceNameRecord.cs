@@ -46,6 +46,7 @@ public sealed record ServiceNameSpec
 
     [Key(7)] public bool PublishNotReady { get; init; }
 
+    /// <summary>Session affinity, like <c>sessionAffinity: ClientIP</c>.</summary>
     [Key(8)] public bool BySource { get; init; }
 
     /// <summary>The target of a CNAME record; empty for other names.</summary>

@@ -7,7 +7,7 @@ using Orchestrator.Manager.Leader.Containers;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>Lists the standalone containers of engines for <see cref="StandaloneSync"/>.</summary>
+/// <summary>Lists an engine's standalone (<c>docker run</c>) containers for <see cref="StandaloneSync"/>.</summary>
 internal static class StandaloneListing
 {
     private static readonly string Target =

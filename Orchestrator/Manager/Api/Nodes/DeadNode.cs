@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Nodes;
 /// <summary>The target of <c>node replace</c>. The node may have been removed already.</summary>
 internal sealed record DeadNode(NodeId Id, string Hostname)
 {
-    /// <summary>A new host may have the same name, so nodes that are down or removed come first.</summary>
+    /// <summary>A new host may reuse the name, so a down node wins, then a removed one that left volumes.</summary>
     /// <param name="state">covers all namespaces</param>
     public static DeadNode Find(StateSnapshot state, string text)
     {
@@ -41,10 +41,7 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
             throw ApiException.Conflict($"node {host} is not down yet: try again when swarmnet node ls shows Down");
     }
 
-    /// <summary>
-    /// Also pings the host's kernel. The stored result of the leader's pings does not distinguish a response from a
-    /// ping that could not be sent.
-    /// </summary>
+    /// <summary>Also pings the host now: the leader's stored result treats an unsent ping like a response.</summary>
     /// <inheritdoc cref="RequireDown"/>
     public async Task RequireDeadAsync(ManagerContext manager, CancellationToken ct)
     {

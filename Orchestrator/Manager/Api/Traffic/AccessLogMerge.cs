@@ -143,9 +143,11 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
             foreach (var entry in batch.Entries.Where(query.Matches))
             {
                 feed.Newest = feed.Newest > entry.Time ? feed.Newest : entry.Time;
-                await (isCaughtUp ? _new.Writer : past ?? _new.Writer).WriteAsync(LineOf(feed.Node, entry), ct);
+                var target = isCaughtUp || past is null ? _new.Writer : past;
+                await target.WriteAsync(LineOf(feed.Node, entry), ct);
             }
-            if (isCaughtUp |= batch.IsCaughtUp)
+            isCaughtUp |= batch.IsCaughtUp; // the node has sent all its past entries
+            if (isCaughtUp)
                 past?.TryComplete();
             if (batch.Gap.Length > 0)
                 await WarnAsync(feed, batch.Gap, ct);
@@ -178,7 +180,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         Attempts = entry.Attempts > 0 ? entry.Attempts : null, Error = Wire.OrNull(entry.Error),
     };
 
-    /// <summary>The log has qualified names. Those of other namespaces are hidden.</summary>
+    /// <summary>The calling service's name without its namespace. A caller in another namespace is hidden.</summary>
     private static string CallerOf(AccessLogEntry entry)
     {
         var name = entry.Caller[(entry.Caller.IndexOf('/', StringComparison.Ordinal) + 1)..];

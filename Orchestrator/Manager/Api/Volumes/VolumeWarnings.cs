@@ -7,7 +7,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Warns about mounts that will not do what a spec suggests. Pure.</summary>
+/// <summary>Warns about the mounts of a service spec that may lose, split or share data unexpectedly. Pure.</summary>
 internal static class VolumeWarnings
 {
     /// <param name="state">before the spec is stored</param>
@@ -22,6 +22,7 @@ internal static class VolumeWarnings
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfScalingDown(state, old))
                 yield return warning;
+        // A service that mounts files of its project folder is pinned to the node that has them.
         if (HostPathPins.Of(state, spec) is { IsConfirmed: true } pin && state.Node(pin.NodeId) is { } node
             && !PlacementFit.Allows(node, spec))
         {
@@ -63,6 +64,7 @@ internal static class VolumeWarnings
             .Select(copy => $"{VolumeHolds.ReasonOf(copy)}, so its task stops only after the restore. To cancel the "
                 + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
 
+    /// <returns>where the volume exists with other driver options than the mount's, as "on node X"; or null</returns>
     private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)
     {
         var desired = VolumeDrivers.Fingerprint(mount.Volume?.Driver);

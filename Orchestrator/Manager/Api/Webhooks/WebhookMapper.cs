@@ -4,6 +4,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
+/// <summary>Maps event webhooks (<see cref="Hook"/>) and deploy webhooks (<see cref="ServiceHook"/>) to DTOs.</summary>
 internal static class WebhookMapper
 {
     private const string SlackPayload = "slack";
@@ -50,7 +51,7 @@ internal static class WebhookMapper
         Spec = new()
         {
             Name = hook.Name,
-            // The path of a Slack URL or a monitor's URL is its only credential.
+            // The path of a Slack URL or of a heartbeat monitor's URL is its only credential, so it is hidden.
             Url = hook.Target == HookTarget.Slack || hook.Heartbeat is not null
                 ? $"{new Uri(hook.Url).GetLeftPart(UriPartial.Authority)}/…"
                 : hook.Url,

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>One attempt to execute the current phase of a backup or restore run.</summary>
+/// <summary>Sends the restic requests that <see cref="StepPlan"/> lists for one phase of a backup or restore.</summary>
 internal sealed class BackupStep(
     BackupContext context, StateSnapshot state, BackupRun run, Action<ResticReport> progress)
 {
@@ -16,6 +16,7 @@ internal sealed class BackupStep(
     /// <exception cref="IOException">the connection was lost</exception>
     public async Task<ResticResult> RunAsync(CancellationToken ct)
     {
+        // A backup of the cluster state also covers the images that were pushed to nodes instead of a registry.
         var images = run.IsCluster ? new ImageBackups(context.Streams, context.Time, context.Self, state) : null;
         var warning = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
         foreach (var call in _plan.Calls())
@@ -40,7 +41,7 @@ internal sealed class BackupStep(
                 return await Send(null, null, ct);
             if (run.IsCluster)
                 return await Send(WriteClusterAsync, null, ct);
-            // UndoSettings is set for the dump that saves the data before a restore. That dump is allowed to fail.
+            // A database dump. With UndoSettings, it saves the data before a restore overwrites it, and may fail.
             var dump = Command(call.UndoSettings ?? run.Settings);
             return dump.WithErrorOutput(await Send(dump.ExportAsync, null, ct));
         }

@@ -3,7 +3,10 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
-/// <summary>The volume removals and identities (signed metadata) that one session has sent.</summary>
+/// <summary>
+/// Tracks what the leader has sent to one agent about its volumes: which to delete, and the signed metadata
+/// (identities) to store beside them for disaster recovery. An unchanged set is not sent again.
+/// </summary>
 internal sealed class SessionVolumes(NodeId node)
 {
     private VolumeRemovalSet _sent = new();
@@ -16,7 +19,8 @@ internal sealed class SessionVolumes(NodeId node)
     {
         var rows = state.VolumesByNode.GetValueOrDefault(node.Value);
         if (!description.Abilities.HasFlag(AgentAbilities.Volumes)
-            || (ReferenceEquals(rows, _rows) && ReferenceEquals(description, _description) && state.Format == _format))
+            || (ReferenceEquals(rows, _rows) && ReferenceEquals(description, _description)
+                && state.Format == _format))
             return null;
         (_rows, _description, _format) = (rows, description, state.Format);
         var set = new VolumeRemovalSet

@@ -15,7 +15,7 @@ internal static class GatewayRequests
     private static readonly SearchValues<char> TokenCharacters =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 
-    /// <returns>null if the request is to be forwarded</returns>
+    /// <returns>the proxy's own response; null if the request is to be forwarded to a task</returns>
     public static ValueTask<LocalReply?> AdmitAsync(
         Exchange exchange, ProxyTable table, HealthEndpoint health, HeldRequests held)
     {
@@ -44,18 +44,18 @@ internal static class GatewayRequests
         if (!token.IsEmpty && table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true })
             return new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}");
         var (route, hasDotSegment) = table.Match(host, target);
-        // With a challenge, the owner of * could get a certificate for any name that leads to the nodes.
+        // The catch-all route (*) gets no challenges: its owner could get a certificate for any name of the nodes.
         if (route is null || (!token.IsEmpty && route.Spec.Host == DomainName.Any))
             return hasDotSegment ? LocalReply.DotSegment : LocalReply.NoRoute;
         (exchange.Route, exchange.Upstream) = (route, route.Upstream);
         if (table.TrustedProxies.Contains(exchange.Connection.Peer.Address))
             TrustProxy(exchange, headers, table.TrustedProxies);
-        if (route.Scopes is { } scopes)
+        if (route.Scopes is { } scopes) // rules that differ by path prefix
         {
             if (scopes.Find(target) is not { } rules)
                 return LocalReply.AmbiguousPath;
             exchange.Route = route = route with { Rules = rules };
-            rules.Reserved?.RemoveFrom(headers);
+            rules.Reserved?.RemoveFrom(headers); // headers that no client may set
         }
 
         return ApplyRules(exchange, table, route, host, isChallenge: !token.IsEmpty);
@@ -89,9 +89,7 @@ internal static class GatewayRequests
         return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
     }
 
-    /// <summary>
-    /// A client that dialled another port than the gateway's came through NAT or a proxy, which has the standard ports.
-    /// </summary>
+    /// <summary>A client that used another port came through NAT or a proxy, which has the standard ports.</summary>
     private static LocalReply Redirect(Exchange exchange, ProxyTable table, ReadOnlySpan<char> host, bool toHttps)
     {
         var port = "";

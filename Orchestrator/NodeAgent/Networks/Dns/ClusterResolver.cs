@@ -18,7 +18,6 @@ internal static class ClusterResolver
     private const int MxType = 15;
     private const int AnyType = 255;
 
-    /// <param name="isStream">the query came over TCP, so the response is not limited to the UDP size</param>
     internal static DnsDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isStream, Randomness random)
     {
         var bytes = message.Span;
@@ -72,7 +71,7 @@ internal static class ClusterResolver
         return new DnsDecision(null, alias.TargetQuery()) { Alias = alias };
     }
 
-    /// <summary>From an internal network, only servers that the client reaches itself may be queried.</summary>
+    /// <summary>A client on an internal network may forward only through its own network namespace.</summary>
     private static DnsDecision Forward(DnsOrigin origin, DnsQuery query) =>
         origin is { IsInternal: true, Namespace: null } ? Fail(query, DnsReply.Refused) : new(null, query);
 
@@ -91,7 +90,7 @@ internal static class ClusterResolver
             return null;
         var named = found.Addresses;
 
-        // A service name (like a Kubernetes Service) can be removed, or be hidden by another with the same DNS name.
+        // Only a service name (like a Kubernetes Service) has Endpoints. It can be removed or shadowed: short TTL.
         var ttl = named.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
         var texts = (type is DnsReply.AddressType or AnyType ? named.V4 : [])
             .Concat(type is DnsReply.Address6Type or AnyType ? named.V6 : []);

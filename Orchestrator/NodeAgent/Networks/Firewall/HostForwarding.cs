@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// alone. For any other, a filter is installed first.
 /// </summary>
 /// <remarks>
-/// The filter's text is kept in a file in memory, which lasts as long as the sysctl does. The file shows later daemons
-/// that swarmnet enabled forwarding, not the host's administrator.
+/// The nftables filter is saved in a file on tmpfs, which lasts until a reboot, like the sysctl. The file tells a
+/// restarted daemon that swarmnet enabled forwarding, not the host's administrator.
 /// </remarks>
 internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettings settings)
 {
@@ -54,6 +54,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     {
         foreach (var family in Families.Where(family => File.Exists(FileOf(family))))
         {
+            // Others may rely on forwarding if the filter has exceptions, or if a bridge has an address.
             if (await File.ReadAllTextAsync(FileOf(family), ct) != Filter(family, [], [])
                 || await ShellAsync(ListBridges(family), ct) is not [])
                 continue;
@@ -66,8 +67,8 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     }
 
     /// <summary>
-    /// Docker enables IPv4 forwarding itself, with a default policy that the owner's rules may rely on. What the host
-    /// forwards must not depend on which daemon starts first at boot.
+    /// Docker enables IPv4 forwarding itself, with a default policy that the administrator's rules may rely on. What
+    /// the host forwards must not depend on which daemon starts first at boot.
     /// </summary>
     private async Task<bool> IsEngineStartingAsync(CancellationToken ct) =>
         Environment.TickCount64 < settings.EngineBootTime.TotalMilliseconds
@@ -89,7 +90,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     /// Bridges that Docker, Podman or libvirt set up later must work: these programs would have enabled forwarding
     /// themselves. Over IPv4 their containers and VMs are reached by DNAT, over IPv6 directly.
     /// </summary>
-    /// <param name="routing">devices for which the owner enabled forwarding individually</param>
+    /// <param name="routing">devices for which the administrator enabled forwarding individually</param>
     /// <param name="lanBridges">
     /// bridges that had an address without forwarding. With <c>br_netfilter</c> their own frames pass this hook too
     /// </param>
@@ -97,7 +98,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     {
         string[] accepted =
         [
-            "ct state established,related", "ct status dnat", "oifname \"sn0\"",
+            "ct state established,related", "ct status dnat", "oifname \"sn0\"", // sn0 is swarmnet's device
             .. routing.Append("sn0").Select(device => $"iifname \"{device}\""),
             .. lanBridges.Select(bridge => $"iifname \"{bridge}\" oifname \"{bridge}\""),
             .. (family == Ipv6 ? (string[])["iif", "oif"] : ["iif"]).Select(side => $"meta {side}kind \"bridge\""

@@ -13,10 +13,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
     /// <summary>The event filter. It excludes the exec events that health checks cause every few seconds.</summary>
     private static readonly string[] Actions = ["start", "die", "oom", "destroy", "health_status"];
 
-    /// <summary>
-    /// The engine responds before the subscription is active. Requesting events from this much earlier makes it
-    /// replay the ones in that gap.
-    /// </summary>
+    /// <summary>The engine responds before it subscribes. Starting this much earlier replays the gap.</summary>
     private static readonly TimeSpan Overlap = TimeSpan.FromSeconds(1);
 
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));

@@ -3,8 +3,8 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// PID 1 inherits the children of a shell that ends. PostgreSQL takes such a child, if it was killed, for a crashed
-/// backend.
+/// Warns before an interactive shell in a container whose PID 1 is PostgreSQL. PID 1 inherits the shell's orphaned
+/// children, and PostgreSQL treats a killed child as a crashed backend.
 /// </summary>
 internal static class OrphanWarning
 {

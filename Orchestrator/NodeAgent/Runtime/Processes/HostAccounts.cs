@@ -14,10 +14,8 @@ internal sealed record HostAccount(uint User, uint Group)
 /// <summary>Resolves a task's user and groups from the host's passwd and group files.</summary>
 internal sealed class HostAccounts(string directory = "/etc")
 {
-    /// <summary>
-    /// Accepts <c>user</c> or <c>user:group</c>, by name or number, and supplementary groups. The default is the
-    /// daemon's user.
-    /// </summary>
+    /// <param name="user"><c>user</c> or <c>user:group</c>, by name or number; empty for the daemon's user</param>
+    /// <param name="groups">supplementary groups</param>
     /// <exception cref="RuntimeException">Rejected: there is no such user or group</exception>
     internal HostAccount Find(string user, IEnumerable<string> groups)
     {

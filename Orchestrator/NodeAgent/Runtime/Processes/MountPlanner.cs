@@ -5,7 +5,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Turns the mounts of a process task into host directories.</summary>
+/// <summary>Resolves the mounts of a task that runs as a host process, without Docker, to host directories.</summary>
 internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver states)
 {
     /// <summary>Root runs programs from these in the task's mount namespace before it switches the user.</summary>
@@ -24,6 +24,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         if (!own.IsEmpty && LibC.geteuid() != 0)
             Unsupported.Reject("cannot give a task mounts: swarmnet does not run as root on this node");
         volumes.Require(task);
+        // As with docker run --volumes-from, the task also gets the mounts of other tasks. Its own mounts win.
         var shared = task.Shared.Where(source => source.Dependency.Volumes).SelectMany(MountsOf);
         return [.. own.Concat(shared).DistinctBy(mount => mount.Target)];
     }
@@ -71,7 +72,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         !Directory.EnumerateFileSystemEntries(plan.Source).Any()
         && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsReserved(plan)));
 
-    /// <summary>All containers of a pod are prepared before the first one starts.</summary>
+    /// <summary>A created task will write to the volume: all containers of a pod are created before any runs.</summary>
     private bool IsReserved(MountPlan plan) => states.All().Any(other =>
         other.Sandbox.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
         && states.Observe(other).State == ContainerState.Created);
@@ -100,7 +101,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         };
     }
 
-    /// <summary>A subpath may also be a single file.</summary>
+    /// <summary>Mounts a file that the client uploaded as a subpath of its directory.</summary>
     private static Mount AsMount(HostedFile upload) => new()
     {
         Type = MountType.Bind, Source = Path.GetDirectoryName(upload.Path)!, Target = upload.Target, ReadOnly = true,

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Streams;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>Runs each end of a volume transfer on a thread of its own, and one receiver per move at a time.</summary>
+/// <summary>Sends or receives volumes that move between nodes, on dedicated threads. One receiver per move.</summary>
 /// <param name="host">null if the runtime has no volumes</param>
 internal sealed class VolumeTransferAgent(TransferHost? host)
 {
@@ -66,7 +66,7 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
         catch (Exception e) when (
             e is IOException or InvalidDataException or UnauthorizedAccessException or RuntimeException)
         {
-            // After a reset this write fails too, or is never read.
+            // If the connection was reset, this write fails too, or is never read.
             await channel.SendAsync(new VolumeTransferFrame
             {
                 Kind = e is RuntimeException { Failure: not RuntimeFailure.Rejected }

@@ -4,8 +4,8 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>A reason for two units (stacks, or services outside a stack) to be in the same cluster.</summary>
-/// <param name="Risk">null if they must not be separated</param>
+/// <summary>A reason to migrate two units together. A unit is a stack, or a service outside a stack.</summary>
+/// <param name="Risk">the <c>--accept</c> value that allows separating them; null if they must stay together</param>
 internal sealed record UnitLink(string First, string Second, string? Risk, string Text)
 {
     /// <returns>the end of the link that is outside these units; null unless exactly one end is</returns>
@@ -13,7 +13,7 @@ internal sealed record UnitLink(string First, string Second, string? Risk, strin
         units.Contains(First) == units.Contains(Second) ? null : units.Contains(First) ? Second : First;
 }
 
-/// <summary>Finds the networks, names and data that stacks share. No overlay spans Swarm and swarmnet.</summary>
+/// <summary>Finds what ties Docker Swarm stacks together in an import: no overlay spans Swarm and swarmnet.</summary>
 internal static partial class UnitLinks
 {
     public static ImmutableArray<UnitLink> Of(ImportState state)
@@ -56,6 +56,7 @@ internal static partial class UnitLinks
                 yield return link;
             foreach (var (caller, _) in network)
             {
+                // A word in a service's env, command or configs that names another unit's service is a dependency.
                 var tokens = TokensOf(caller, old);
                 tokens.ExceptWith(network.Where(x => x.Service.Unit == caller.Unit).SelectMany(x => x.Names));
                 foreach (var (other, names) in network.Where(member => member.Service.Unit != caller.Unit))
