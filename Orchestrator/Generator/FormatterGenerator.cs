@@ -3,10 +3,7 @@ using Microsoft.CodeAnalysis;
 
 namespace Orchestrator.Generator;
 
-/// <summary>
-/// Generates the MessagePack formatters of records and unions at compile time, so that no reflection is needed.
-/// An unsupported type is a compile error.
-/// </summary>
+/// <summary>Generates MessagePack formatters, to avoid reflection. An unsupported type is a compile error.</summary>
 [Generator(LanguageNames.CSharp)]
 public sealed class FormatterGenerator : IIncrementalGenerator
 {

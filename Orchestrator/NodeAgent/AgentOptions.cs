@@ -8,10 +8,7 @@ public sealed record AgentOptions
     /// <summary>The agent's own directory. It must exist, and be readable by its owner only.</summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>
-    /// The agent's in-memory directory, which exists while tasks have secrets or configs. Empty if the host has no
-    /// suitable file system.
-    /// </summary>
+    /// <summary>In memory; exists while tasks have secrets or configs. Empty without a suitable file system.</summary>
     public string MemoryDirectory { get; init; } = "";
 
     public required string Hostname { get; init; }
@@ -53,9 +50,7 @@ public sealed record AgentOptions
     /// <summary><c>ip:port</c> of bootstrap managers, tried until a session has provided a list.</summary>
     public ImmutableArray<string> BootstrapManagers { get; init; } = [];
 
-    /// <summary>
-    /// The socket on which the network helper requests addresses for standalone containers; empty disables that.
-    /// </summary>
+    /// <summary>The network helper requests addresses for standalone containers here; empty disables that.</summary>
     public string AttachSocket { get; init; } = "";
 
     /// <summary>The maximum concurrent runtime calls of one kind.</summary>
@@ -70,9 +65,7 @@ public sealed record AgentOptions
     /// <summary>How often the runtime's description is refreshed.</summary>
     public TimeSpan DescribeInterval { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>
-    /// Called once when the managers report that this node was removed. The agent does not reconnect afterwards.
-    /// </summary>
+    /// <summary>Called once when the managers report this node's removal. The agent does not reconnect.</summary>
     public Action NodeRemoved { get; init; } = static () => { };
 
     /// <summary>Encrypts the agent's state file while autolock is on.</summary>

@@ -3,6 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
+// In these names, "Page" is the web UI and "LooksOnly" means read-only.
 /// <summary>A request for a web UI token.</summary>
 public sealed record PageTokenRequestDto
 {

@@ -6,9 +6,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Autoscaling;
 
 /// <summary>
-/// Evaluates each autoscaled service once a second. It writes when the replica count changes, and when a lasting
-/// obstacle (the maximum, a quota or missing metrics) begins or ends. The stabilization windows are kept in memory, so
-/// they restart with each leader.
+/// Evaluates each autoscaled service once a second, like a HorizontalPodAutoscaler. It stores a decision when the
+/// replica count changes, and when a lasting "obstacle" (the maximum, a quota or missing metrics) begins or ends. The
+/// stabilization windows are kept in memory, so they restart with each leader.
 /// </summary>
 public sealed class AutoscaleController : IController
 {
@@ -41,7 +41,7 @@ public sealed class AutoscaleController : IController
     /// <summary>The forecast's numbers for a decision's message. Called only with <c>predict=true</c>.</summary>
     public Func<ReconcileContext, Service, string> ForecastText { get; init; } = static (_, _) => "no forecast";
 
-    /// <summary>Records that a node needs a task of the service. Used only by a policy with <c>min=0</c>.</summary>
+    /// <summary>Scale from zero: records that a node's proxy needs a task. Used only with <c>min=0</c>.</summary>
     public void Request(string key) => _tracked.GetValueOrDefault(key)?.Idle.Request();
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
@@ -61,7 +61,7 @@ public sealed class AutoscaleController : IController
         if (service is null || state.PolicyOf(service) is not { } policy)
         {
             _tracked.Remove(key);
-            Change[] conditions = service is null ? [] : [Change.Require(service)];
+            Change[] conditions = service is null ? [] : [Change.Require(service)]; // fails if the service has changed
             return new(record is null ? [] : [Transaction.Of([.. conditions, Change.Delete(record)])], null);
         }
         var (stored, current) = (record?.Replicas ?? (int)service.Spec.Mode.Replicas, (int)state.ReplicasOf(service));

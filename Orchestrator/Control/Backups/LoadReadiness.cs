@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Decides when a database is ready to import a dump. It starts on a new copy of its volume (a Docker volume on one
-/// node), in a task that is isolated: it gets no traffic until the import has ended. Pure.
+/// Decides when a restore may load (import) a dump into a database. The database starts on a new copy of its volume (a
+/// Docker volume on one node), in a task that is isolated: it gets no traffic until the import has ended. Pure.
 /// </summary>
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
@@ -21,12 +21,12 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
 
     private static readonly TimeSpan DelayWithoutCheck = TimeSpan.FromSeconds(30);
 
-    /// <returns>null if the command can run</returns>
+    /// <returns>null if the restore command can run</returns>
     public string? ReasonToWait()
     {
         if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
-            var hasCheck = HasCheck(state.SpecOf(ready)) || run.CopiesFiles; // nothing is initialized then
+            var hasCheck = HasCheck(state.SpecOf(ready)) || run.CopiesFiles; // existing files need no initialization
             if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
                 return null;
             return $"task {state.NameOf(ready)} " + (hasCheck
@@ -63,7 +63,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     public static string EmptyCopyAdvice(Volume copy) => "If the database cannot start on its files, add "
         + $"--node {copy.Hostname} to load the dump into an empty copy of the volume";
 
-    /// <summary>A task that can run the restore command, placed or waiting.</summary>
+    /// <summary>The newest task, placed or waiting, that mounts the copy writable and is not a job's.</summary>
     public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
         new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .SelectMany(service => state.TasksOf(service.Id).Values)

@@ -3,13 +3,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>A repository that has backups. Its target is its location, with the node for a local folder.</summary>
+/// <summary>A restic repository in use. <c>Target</c> is its location, plus the node for a local folder.</summary>
 /// <param name="Policy">the policy of its newest backup</param>
 /// <param name="Backups">the last successful one of each volume, newest first</param>
 /// <param name="Last">null if it was never checked</param>
 public sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? Last)
 {
-    /// <summary>A failed check is repeated on the same part of the data.</summary>
+    /// <summary>Selects the part of the data to read next. A failed check is repeated on the same part.</summary>
     public int NextRound => Last is null ? 0 : Last.Round + (Last.Error.Length == 0 ? 1 : 0);
 }
 
@@ -23,6 +23,7 @@ public static class RepositoryChecks
 
     private const long MinPartBytes = 1L << 30;
 
+    /// <summary>Groups each volume's last successful backup by repository, if its policy still points there.</summary>
     public static IEnumerable<UsedRepository> All(StateSnapshot state)
     {
         var catalog = new BackupCatalog(state);
@@ -39,8 +40,8 @@ public static class RepositoryChecks
                    checks[backups.Key].MaxBy(check => check.At));
     }
 
-    /// <summary>A manual backup also triggers a check, and any backup does after a failed check.</summary>
-    /// <param name="leader">runs restic for the cluster state</param>
+    /// <summary>A check is due daily, after a manual backup, and after any backup if the last check failed.</summary>
+    /// <param name="leader">the node that runs restic for backups of the cluster state</param>
     public static IEnumerable<UsedRepository> Due(StateSnapshot state, NodeId leader, DateTimeOffset now)
     {
         var busy = state.All(StoredKinds.BackupRuns).Values
@@ -57,7 +58,7 @@ public static class RepositoryChecks
                 && (run.IsManual || last.Error.Length > 0));
     }
 
-    /// <returns>the value for <see cref="ResticStreamRequest.Subset"/></returns>
+    /// <returns><c>n/t</c> for restic's <c>--read-data-subset</c></returns>
     public static string SubsetOf(UsedRepository repository)
     {
         var parts = Math.Clamp(repository.Backups.Sum(run => run.BytesDone) / MinPartBytes, 1, MaxParts);

@@ -23,13 +23,13 @@ public sealed class JobSchedule
         (_expressions, _zone) = (expressions, zone);
 
     /// <summary>
-    /// Whether a schedule has progressed under a clock that was far ahead, and must continue from now. After a smaller
-    /// step back it waits instead, so that no run is repeated.
+    /// Whether the schedule was last advanced under a clock that was far ahead, and must continue from now. After a
+    /// smaller backward clock jump it waits instead, so that no run is repeated.
     /// </summary>
     public static bool WasClockCorrected(DateTimeOffset progress, DateTimeOffset now) =>
         progress - now > TimeSpan.FromHours(1);
 
-    /// <summary>Gives a new or changed schedule crontab semantics; an unchanged one keeps its semantics.</summary>
+    /// <summary>As in crontab, day OR weekday must match. An unchanged schedule keeps its stored rule.</summary>
     /// <param name="stored">null for a new service</param>
     public static ServiceSpec WithCronSemantics(ServiceSpec spec, ServiceSpec? stored)
     {
@@ -55,7 +55,7 @@ public sealed class JobSchedule
         return false;
     }
 
-    /// <summary>Parses with crontab semantics.</summary>
+    /// <summary>Parses as crontab does: if both day and weekday are restricted, either may match.</summary>
     /// <param name="zoneName">empty for UTC</param>
     /// <param name="problem">empty for an empty expression</param>
     public static bool TryParse(

@@ -4,9 +4,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then the task is set
-/// aside: still desired to run in the store, and ignored by the other steps. If the node returns first, the slot
-/// has two tasks and <see cref="Scaling.StopDuplicates"/> keeps the running one.
+/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then the task is "set
+/// aside": still desired to run in the store, and ignored by the other reconciliation steps. If the node returns first,
+/// the slot (replica) has two tasks and <see cref="Scaling.StopDuplicates"/> keeps the running one.
 /// </summary>
 internal static class Failover
 {
@@ -28,7 +28,7 @@ internal static class Failover
             if (others.Contains(slot.Key))
                 continue;
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
-            plan.BumpVersion(newest);
+            plan.BumpVersion(newest); // so that the store accepts only one replacement
             Replacement.CreateFor(plan, progress, newest, Replacement.Move(newest, plan.Now));
         }
     }
@@ -37,12 +37,12 @@ internal static class Failover
         task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
         && NodeFitness.MustLeave(plan, task);
 
-    /// <summary>A writer may have changed the data before it passes its health check.</summary>
+    /// <summary>A single writer, such as a database, may change the data before it passes its health check.</summary>
     private static bool HasTakenOver(UpdateProgress progress, ServiceTask task) =>
         task.Status.State is TaskState.Running or TaskState.Complete
         || (task.Status.State == TaskState.Starting && progress.IsSingleWriter(task));
 
-    /// <summary>An exclusive task is replaced only after its node has stopped it.</summary>
+    /// <summary>Excludes an exclusive (at-most-one) task: it is replaced only after its node has stopped it.</summary>
     private static bool MayReturn(TaskPlan plan, ServiceTask task) =>
         task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
         && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }

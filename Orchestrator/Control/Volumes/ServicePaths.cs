@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>A service that is being deployed, with the project paths (relative bind mounts) that it mounts.</summary>
+/// <summary>A service being deployed, with the bind-mounted host paths that pin it to a node.</summary>
 public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> paths)
 {
     public ServiceSpec Spec => spec;
@@ -33,20 +33,20 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
             var perNode = spec.Template.Placement?.MaxReplicasPerNode ?? 0;
             if (spec.Endpoint?.Ports.Any(port => port is { Mode: PublishMode.Host, Published: > 0, PublishedEnd: 0 })
                 == true)
-                perNode = 1;
+                perNode = 1; // a fixed host port
             return spec.Mode.IsPerNode || (perNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > perNode);
         }
     }
 
     /// <summary>Groups the services that must share a node because of paths, volumes or shared namespaces.</summary>
-    public static IEnumerable<List<ServicePaths>> Groups(IEnumerable<ServicePaths> users)
+    public static IEnumerable<List<ServicePaths>> Groups(IEnumerable<ServicePaths> services)
     {
-        var remaining = users.ToList();
-        while (remaining.Find(user => !user.Paths.IsEmpty) is { } first)
+        var remaining = services.ToList();
+        while (remaining.Find(service => !service.Paths.IsEmpty) is { } first)
         {
             remaining.Remove(first);
             List<ServicePaths> group = [first];
-            for (var i = 0; i < group.Count; i++)
+            for (var i = 0; i < group.Count; i++) // a breadth-first search
             {
                 var linked = remaining.ToLookup(group[i].IsLinkedTo);
                 group.AddRange(linked[true]);

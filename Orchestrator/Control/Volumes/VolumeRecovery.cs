@@ -5,10 +5,11 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Repairs the volume table after a cluster restore. Here a "row" is in the table, and a "copy" is a volume on one node
-/// as the node reports it, from an identity file that may be newer than the table. A copy is current, or stale after a
-/// successor has replaced it. The highest generation (the time of that change) wins, so nodes may reconnect in any
-/// order. Pure; one instance for each decision.
+/// Repairs the volume table after a cluster restore. A "row" is in the table; a "copy" is a volume as its node reports
+/// it, from an identity file that may be newer than the table. A copy is current (active: tasks mount it), or stale
+/// after a successor has replaced it. The highest generation (the time of that change) wins, so nodes may reconnect in
+/// any order. A "bound" copy serves all tasks, like a bound local PersistentVolume; a per-node copy serves only its
+/// slots (replicas, such as <c>db.1</c>). Pure; one instance for each decision.
 /// </summary>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
@@ -106,7 +107,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         if (known.Any(row => IsSame(row, copy)))
             return;
         if (!copy.IsIncomplete && known.All(row => row.IsIncomplete))
-            _draft.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 });
+            _draft.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 }); // any successor wins
         else
             _draft.PutKeepingGeneration(copy);
     }
@@ -114,9 +115,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private void RecordCurrent(Volume copy)
     {
         var peers = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
-        // The table wins if it has a row that is at least as new, or records a removal or a later reset.
-        if (peers.Any(row => row.Generation >= copy.Generation || Removes(row, copy))
-            || (!Array.Exists(peers, row => row.IsActive) && WasResetAfter(copy)))
+        var isTableNewer = peers.Any(row => row.Generation >= copy.Generation || Removes(row, copy));
+        if (isTableNewer || (!Array.Exists(peers, row => row.IsActive) && WasResetAfter(copy)))
             return;
         var existing = Array.Find(peers, row => row.Key == copy.Key);
         var inherited = peers.SelectMany(row => Supersede(row, copy)).ToArray();
@@ -135,13 +135,14 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         row.Removal.Length > 0 && (row.Id == copy.Id || state.Format < Formats.Version05);
 
     /// <summary>
-    /// Rows that were already stale when they were recorded do not count: the source of a failover becomes stale after
-    /// its successor became current.
+    /// Whether <c>volume reset</c> made a row stale after the copy became current. Rows that were recorded as stale do
+    /// not count: the source of a failover becomes stale after its successor became current.
     /// </summary>
     private bool WasResetAfter(Volume copy) => copy.IsBound && _draft.CopiesOf(copy.Name).Any(row =>
         row is { IsStale: true, IsIncomplete: false, IsPerNode: false } && row.Generation > copy.Generation
         && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds());
 
+    /// <summary>Retires a row that lost to the copy, and evicts the tasks that use outdated data.</summary>
     /// <returns>the slots that the copy takes over</returns>
     private ImmutableArray<string> Supersede(Volume row, Volume copy)
     {
@@ -172,7 +173,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
 
-    /// <summary>At most one of the two can be current. A bound copy is the one that all tasks use.</summary>
+    /// <summary>Both are on one node or would serve the same task, so at most one can be current.</summary>
     private static bool Competes(Volume row, Volume copy) => row.IsActive && (row.NodeId == copy.NodeId
         || (copy.IsBound ? row.IsBound || !row.Slots.IsEmpty : row.Slots.Intersect(copy.Slots).Any()));
 }

@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>Lets a service name or a published port target one slot of a service instead of all its tasks.</summary>
+/// <summary>Targets one slot (a replica, like a StatefulSet's ordinal) of a service instead of all its tasks.</summary>
+/// <remarks>An "entry" is a backend of a service name (like a Kubernetes Service): <c>db</c> or <c>db.2</c>.</remarks>
 public static class SlotTargets
 {
     private const string PortPrefix = "swarmnet.slot=";
 
-    /// <summary>An entry of a service name. It equals the name of the slot's tasks: <c>db.2</c>.</summary>
     public static string Entry(string service, int slot) =>
         string.Create(CultureInfo.InvariantCulture, $"{service}.{slot}");
 
@@ -15,7 +15,7 @@ public static class SlotTargets
 
     public static string ServiceOf(string entry) => entry.Split('.')[0];
 
-    /// <summary>The name of the published ports for an entry; null if it has no slot.</summary>
+    /// <summary>A published port targets a slot through its name: <c>swarmnet.slot=2</c>. Null for no slot.</summary>
     public static string? PortNameOf(string entry) => HasSlot(entry) ? PortPrefix + entry.Split('.')[1] : null;
 
     public static bool IsSlotPort(string? portName) =>

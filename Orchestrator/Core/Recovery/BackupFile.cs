@@ -19,8 +19,7 @@ public static class BackupFile
         }
     }
 
-    /// <summary>Returns the content after verifying the whole file.</summary>
-    /// <param name="limit">limits the content's size</param>
+    /// <summary>Returns the content, of at most <paramref name="limit"/> bytes, after verifying the file.</summary>
     /// <exception cref="BackupException">the backup is unusable</exception>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
         Stream source, string passphrase, int limit, CancellationToken ct)

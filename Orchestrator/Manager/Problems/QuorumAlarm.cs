@@ -16,7 +16,7 @@ internal sealed class QuorumAlarm(
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    /// <summary>The webhooks that have received the opening event.</summary>
+    /// <summary>The webhooks that were told of the loss of quorum, but not yet of its end.</summary>
     private readonly HashSet<HookId> _notified = [];
 
     private DateTimeOffset? _lostAt;
@@ -72,7 +72,8 @@ internal sealed class QuorumAlarm(
             Attributes = ProblemEvents.OfResolved(opened.Attributes),
         };
         var sent = state.Hooks.Values.Where(hook => _notified.Contains(hook.Id)).ToList();
-        _notified.IntersectWith(sent.Select(hook => hook.Id).Except(await SendAsync(state, sent, resolved, ct)));
+        var delivered = await SendAsync(state, sent, resolved, ct);
+        _notified.IntersectWith(sent.Select(hook => hook.Id).Except(delivered));
         if (_notified.Count == 0)
             (_opened, _state) = (null, null);
     }

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>A container's log and a sink's progress in it. It outlives the task, to report a gap.</summary>
+/// <summary>How far a log sink (a plugin) has got in a container's log. Outlives the task, to report gaps.</summary>
 [MessagePackObject]
 public sealed record SinkContainer
 {
@@ -32,7 +32,7 @@ public sealed record SinkContainer
     [Key(9)] public bool IsComplete { get; init; }
 
     /// <summary>The containers of a task that have started.</summary>
-    /// <returns>each with a phase, which changes whenever a log that had ended may have grown</returns>
+    /// <returns>each with an opaque change token, which differs whenever a log that had ended may have grown</returns>
     internal static IEnumerable<(SinkContainer Container, string Phase)> Of(TaskRecord task)
     {
         var state = task.Status.State;

@@ -1,8 +1,8 @@
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// Queues the latest status of each task for the managers. Statuses accumulate while a report awaits its receipt, so
-/// a busy manager gets fewer, larger reports. Transient states are delayed briefly: each report costs the managers a
+/// Queues the latest status of each task for the managers. Statuses accumulate until the last report is acknowledged,
+/// so a busy manager gets fewer, larger reports. Transient states are delayed briefly: each report costs the managers a
 /// disk flush, and takes time on the host that the starting container needs.
 /// </summary>
 internal sealed class StatusOutbox(TimeProvider clock)
@@ -77,7 +77,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
             return _sent.Count > 0 || _waiting.Count == 0 ? null : DelayLeft();
     }
 
-    /// <summary>The next report to send; null if none is due or a receipt is outstanding.</summary>
+    /// <summary>The next report to send; null if none is due or the last one is not acknowledged yet.</summary>
     public AgentStatusReport? Take()
     {
         lock (_lock)
@@ -100,7 +100,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
         }
     }
 
-    /// <summary>Creates an empty report. The leader's receipt for it renews the lease.</summary>
+    /// <summary>Creates an empty report. The leader's acknowledgement of it renews this node's lease.</summary>
     public AgentStatusReport CreateRenewal()
     {
         lock (_lock)

@@ -1,9 +1,10 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>Leader election with pre-vote: requests and grants votes.</summary>
+/// <remarks>A leader is "busy" if its heartbeat is late but its host acknowledges data. It gets extra time.</remarks>
 internal sealed class Election(RaftState state)
 {
-    /// <summary>Marks the read with which a follower probes a silent leader. All versions respond to a read.</summary>
+    /// <summary>The request ID of a ReadIndex that only probes a silent leader. All versions respond to it.</summary>
     public const ulong ProbeTicket = 0;
 
     private readonly HashSet<MemberId> _granted = [];
@@ -29,7 +30,7 @@ internal sealed class Election(RaftState state)
     public void Tick(Predicate<MemberId> isHostUp)
     {
         var isLeaderBusy = IsHeartbeatLate && isHostUp(state.Leader);
-        // Probe the leader: its host can only fail to acknowledge something that was sent.
+        // Keep sending to the leader: a dead host is detected only by data that it does not acknowledge.
         if (isLeaderBusy && state.Timer.SilentTicks % state.Options.HeartbeatTicks == 0)
             state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeTicket));
         state.Timer.Tick(isLeaderBusy);
@@ -41,7 +42,7 @@ internal sealed class Election(RaftState state)
             state.ForgetLeader();
     }
 
-    /// <summary>A former leader rejects the probe, which ends the extra time that a busy leader gets.</summary>
+    /// <summary>A former leader rejects the probe (index 0), which ends the extra time of a busy leader.</summary>
     public void OnProbeReply(Message.ReadIndexReply reply)
     {
         if (reply.Index == 0 && reply.From == state.Leader)

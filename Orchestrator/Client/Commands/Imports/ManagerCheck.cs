@@ -4,7 +4,8 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Before Docker Swarm stops any service, validates and places each in a dry run on swarmnet.</summary>
+/// <summary>Before an import stops any Docker Swarm service, validates and schedules each in a dry run.</summary>
+/// <remarks>A service's "data hosts" have its volumes or bind-mounted data, so its tasks must run there.</remarks>
 internal static class ManagerCheck
 {
     /// <summary>The spec with swarmnet's ids, without the secrets and configs that do not exist yet.</summary>
@@ -39,25 +40,26 @@ internal static class ManagerCheck
         Invocation run, NewCluster cluster, ServiceMove move, bool checksPlacement, List<ImportFinding> findings,
         CancellationToken ct)
     {
-        var subject = $"service {move.Old.Name}";
+        var (subject, runningInSwarm) = ($"service {move.Old.Name}", move.Record.Running);
         var spec = WithExistingObjects(move, cluster);
-        var placement = await run.Api.PlanPlacementAsync(spec, ct);
+        var placement = await run.Api.PlanPlacementAsync(spec, ct); // also validates the spec with its real mounts
+        // Once the service has left Swarm, swarmnet knows the nodes of its volumes and needs no constraint.
         if (move.DataHosts.Count > 0 && !move.Old.HasLeftSwarm)
             placement = await run.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
         if (!checksPlacement)
             return;
-        if (move.Old.IsGlobal && placement.Tasks > move.Record.Running && WritesToHost(move.Old, cluster))
+        if (move.Old.IsGlobal && placement.Tasks > runningInSwarm && WritesToHost(move.Old, cluster))
             findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
                 + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
         if (move.Old.HasLeftSwarm)
             return;
-        // Check each host too: all tasks might fit on only some of the hosts, where they would share a copy.
-        foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && move.Record.Running > 0))
+        // Check each host too: all tasks might fit on only some of the hosts, where they would share a volume.
+        foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && runningInSwarm > 0))
             if (await run.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } rejected)
                 findings.Add(ImportFinding.Blocker(
                     subject, $"no task fits on {host}, where some of its data is: {rejected.Next.Reason}"));
-        var desired = move.Old.IsGlobal ? move.Record.Running : placement.Tasks;
-        if (placement.Placed >= Math.Min(desired, move.Record.Running))
+        var desired = move.Old.IsGlobal ? runningInSwarm : placement.Tasks;
+        if (placement.Placed >= Math.Min(desired, runningInSwarm)) // no worse than in Swarm
             return;
         var text = $"only {placement.Placed} of {desired} tasks fit on " + (move.DataHosts.Count > 0
             ? $"{ImportState.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");

@@ -6,7 +6,7 @@ using Orchestrator.Client.Commands.Tasks;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Reads the objects of a namespace, with a fixed number of requests and one per autoscaler.</summary>
+/// <summary>Lists a namespace like <c>kubectl get</c>, in a fixed number of requests plus one per autoscaler.</summary>
 internal static class KubeListing
 {
     private static readonly KeyValuePair<string, string>[] ActiveFilters =

@@ -9,7 +9,7 @@ internal static class HookTranslation
     public static ImmutableDictionary<string, HelmHook> Of(ObjectSet set)
     {
         var hooks = ImmutableDictionary.CreateBuilder<string, HelmHook>(StringComparer.Ordinal);
-        if (set.IsIncremental)
+        if (set.IsIncremental) // objects that are applied one by one, as with kubectl, have no hooks
             return hooks.ToImmutable();
         foreach (var obj in set.All(KeyFiles.Secret).Concat(set.All(KeyFiles.ConfigMap)))
         {

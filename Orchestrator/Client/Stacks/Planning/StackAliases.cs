@@ -72,7 +72,7 @@ internal sealed partial class StackAliases
     {
         var conflict = Array.Find(group, use => use.Service != group[0].Service);
         if (conflict is null && ValidName().IsMatch(group[0].Name))
-            return group.Any(use => use.Source is null) ? [] : [group[0]];
+            return group.Any(use => use.Source is null) ? [] : [group[0]]; // no alias if the name resolves anyway
         foreach (var use in group)
         {
             var other = use.Service == group[0].Service ? conflict : group[0];
@@ -87,6 +87,6 @@ internal sealed partial class StackAliases
     private static partial Regex ValidName();
 
     /// <summary>A name that should resolve to a service on a network.</summary>
-    /// <param name="Source">the service whose key implies the name; null for a name that resolves anyway</param>
+    /// <param name="Source">the service whose setting (Key) implies the name; null if it resolves anyway</param>
     private sealed record NameUse(string Service, string Network, string Name, Section? Source = null, string Key = "");
 }

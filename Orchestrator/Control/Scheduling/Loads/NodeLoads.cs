@@ -6,8 +6,9 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Scheduling.Loads;
 
 /// <summary>
-/// Maintains the <see cref="NodeLoad"/> of a table's nodes. It does no work until a run ranks by usage. Every value
-/// derives from the state and the snapshot, so a task that was never stored or has ended leaves no load behind.
+/// Predicts each node's resource usage: its latest sample, plus estimates ("demands") for the tasks that the sample
+/// does not reflect yet. It does no work until a run (one pass of the scheduler) ranks by usage. Every value derives
+/// from the state and the usage snapshot, so a task that was never stored or has ended leaves no load behind.
 /// </summary>
 internal sealed class NodeLoads(CandidateTable table)
 {
@@ -26,10 +27,7 @@ internal sealed class NodeLoads(CandidateTable table)
     /// <summary>The loads are current, and each further placement of this run must be added.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>
-    /// The indexes of nodes whose load changed between runs. It is separate from the table's journal, so that the pools
-    /// of other strategies need not read it.
-    /// </summary>
+    /// <summary>Indexes of nodes whose load changed between runs. Only usage-based strategies read it.</summary>
     public List<int> Changes { get; } = [];
 
     /// <summary>Incremented when <see cref="Changes"/> is cleared: any load may have changed.</summary>
@@ -38,7 +36,7 @@ internal sealed class NodeLoads(CandidateTable table)
     public void BeginRun(StateSnapshot state, UsageSnapshot? usage) =>
         (_state, _usage, IsActive) = (state.Unscoped, usage ?? UsageSnapshot.Empty, false);
 
-    /// <param name="placed">the earlier placements of this run</param>
+    /// <summary>Refreshes the loads once in a run, and adds the placements that the run has already made.</summary>
     public void Activate(RunPlacements placed)
     {
         if (IsActive)
@@ -68,7 +66,7 @@ internal sealed class NodeLoads(CandidateTable table)
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
         var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _lastUsage), weights != _weights);
-        if (hasNewWeights || Changes.Count > 4 * table.Count)
+        if (hasNewWeights || Changes.Count > 4 * table.Count) // all scores change, or the list has grown too long
         {
             Changes.Clear();
             Epoch++;
@@ -82,11 +80,12 @@ internal sealed class NodeLoads(CandidateTable table)
         foreach (var node in table.All)
         {
             var load = node.Load!;
-            if (affectsAll || changed[node.Index] || (hasNewBackground && load.Reading.Sample is null))
+            var needsNewBackground = hasNewBackground && load.Reading.Sample is null;
+            if (affectsAll || changed[node.Index] || needsNewBackground)
                 load.Stored = Predict(node);
             if (load.Used != load.Stored)
                 Changes.Add(node.Index);
-            load.Used = load.Stored;
+            load.Used = load.Stored; // the previous run's placements now count only if they were committed
         }
     }
 
@@ -113,15 +112,17 @@ internal sealed class NodeLoads(CandidateTable table)
     {
         var changed = new bool[table.Count];
         hasNewNodes = false;
+        // A merge join: the table and the tasks by node are both sorted by node ID.
         using var byNode = _state.ByNode.GetEnumerator();
-        var hasTasks = byNode.MoveNext();
+        var hasEntry = byNode.MoveNext();
         foreach (var node in table.All)
         {
             var order = 1;
-            while (hasTasks && (order = string.CompareOrdinal(byNode.Current.Key, node.Node.Key)) < 0)
-                hasTasks = byNode.MoveNext();
+            while (hasEntry && (order = string.CompareOrdinal(byNode.Current.Key, node.Node.Key)) < 0)
+                hasEntry = byNode.MoveNext();
             var tasks = order == 0 ? byNode.Current.Value : SortedMap<ServiceTask>.Empty;
-            hasTasks = order == 0 ? byNode.MoveNext() : hasTasks;
+            if (order == 0)
+                hasEntry = byNode.MoveNext();
             var isNew = node.Load is null || hasNewWeights;
             var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
             var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Reading.Sample;
@@ -139,6 +140,7 @@ internal sealed class NodeLoads(CandidateTable table)
             used += BackgroundOf(node.Load.Capacity);
         if (_containers is null)
             return used;
+        // Standalone containers (docker run) that are too new to be fully in the sample are estimated.
         foreach (var container in _containers[node.Node.Id])
             if (reading.Sample is null || container.Meta.CreatedAt > reading.Sample.At - NodeReading.WarmUp)
                 used += _demands.Assumed(container.Reservations);

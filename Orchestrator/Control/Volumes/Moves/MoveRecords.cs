@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>Finds and creates the records of volume moves. A move reserves its volumes with a hold. Pure.</summary>
+/// <summary>Finds and creates the records of volume moves. A hold is a move's lock on its volumes. Pure.</summary>
 public static class MoveRecords
 {
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
@@ -34,7 +34,7 @@ public static class MoveRecords
     public static VolumeHold HoldOf(VolumeMove move) =>
         new() { Table = Table.VolumeMoves, Operation = move.Id, Reason = $"being moved to node {move.TargetName}" };
 
-    /// <summary>The copies that the move holds on one of its nodes, in the order of its volumes.</summary>
+    /// <summary>The volumes that the move has locked on its source or target node, in the move's order.</summary>
     public static Volume[] CopiesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>
     [
         .. move.Volumes.SelectMany(name => state.Volumes.StartingWith($"{name}/{node?.Value}/"))

@@ -8,9 +8,10 @@ public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComman
 }
 
 /// <summary>
-/// The state machine of a volume move. Data is copied in passes while the tasks run. Then the tasks stop, a final pass
-/// copies the rest, the volume switches to the target, and the tasks start there. A hold reserves the source and
-/// target volumes meanwhile. Pure; one instance for each decision.
+/// The state machine of a volume move. As in live migration, data is copied in passes while the tasks run (Copying,
+/// Waiting). Then the tasks stop (Stopping), a final pass copies the rest (Finishing), the volume switches to the
+/// target, and the tasks start there (Starting). An interruption returns to Preparing. A "copy" is a volume on one
+/// node; a lock ("hold") reserves the source and target copies meanwhile. Pure; one instance for each decision.
 /// </summary>
 /// <param name="transfer">null if this leader has no streams for the move</param>
 public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
@@ -52,16 +53,18 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     {
         if (!move.IsBeforeSwitch)
             return AfterSwitch();
-        if (move.IsCancelRequested || (move.Drain.Length > 0 && state.Node(move.Source) is { } source
-            && Draining.MoveRequestOf(source) is null))
+        var isDrainWithdrawn = move.Drain.Length > 0 && state.Node(move.Source) is { } source
+            && Draining.MoveRequestOf(source) is null;
+        if (move.IsCancelRequested || isDrainWithdrawn)
             return End(VolumeMovePhase.Cancelled, "");
+        // Permanent failures are checked before the interruptions, which are retried.
         if (LostCopy() is { } lost)
             return Fail(lost);
         if (transfer is { Error: { } error })
             return transfer.IsFatal ? Fail(error) : Interrupt(error);
         if (Array.Find(Nodes, node => node.IsDown) is { } down)
             return Interrupt($"node {down.Description.Hostname} is down");
-        if (Sources.Any(copy => copy.Hold!.IsBroken))
+        if (Sources.Any(copy => copy.Hold!.IsBroken)) // the node resumed a stopped task, so the data may have changed
             return Interrupt(Suspensions.ResumedError);
         return transfer is null ? OpenTransfer() : Advance(transfer);
     }
@@ -87,7 +90,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return now - status.ActiveAt > (status.IsFinal ? FinalStallLimit : LiveStallLimit)
                 ? Interrupt("the transfer has stalled")
                 : ReportProgress(status);
-        // This write proves that the attempt is still the current one, after its receiver has replaced all others.
+        // Committing this update proves that the attempt is still current, after its receiver has replaced all others.
         if (!status.IsStarted)
             return new([Update(WithPhase(VolumeMovePhase.Copying) with
             {
@@ -98,10 +101,11 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             VolumeMovePhase.Copying when IsWorthAnotherPass(status) => new([], TransferCommand.Pass),
             VolumeMovePhase.Stopping => AwaitStop(),
             VolumeMovePhase.Finishing => status.IsFinal ? Switch() : new([], TransferCommand.FinalPass),
-            _ => Stop(status),
+            _ => Stop(status), // Copying with no further pass, or Waiting
         };
     }
 
+    /// <summary>After two passes, continues only while the changed data is large and shrinking.</summary>
     private static bool IsWorthAnotherPass(TransferStatus last) => last.Passes < 2
         || (last.Passes < MaxLivePasses && last.Bytes > SmallChangeBytes && last.Bytes < last.PreviousBytes * 0.75);
 
@@ -186,7 +190,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return MoveDecision.Nothing;
         if (Obstacle() is { } obstacle)
             return Fail(obstacle);
-        // The node could resume a suspended task on the old copy. The time limit for its end starts here.
+        // The node could resume a suspended task on the old copy, so it is evicted. This restarts the stop timeout.
         if (Suspensions.EvictUsers(state, Sources, now) is { IsEmpty: false } evictions)
             return new([Update(WithPhase(VolumeMovePhase.Finishing)), .. evictions]);
         if (Users().Any())
@@ -199,10 +203,11 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision AwaitStart()
     {
         var copies = move.Volumes.Select(name => _draft.ActiveOn(name, move.Target!.Value)).OfType<Volume>().ToArray();
-        var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values).FirstOrDefault(task =>
-            task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task)
-            && VolumeMounts.Of(state, task).Any(mount => copies.Any(copy => copy.Name == mount.Name
-                && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))))));
+        // Jobs (Run > 0) are not awaited. A bound copy serves all tasks; any other serves only its slots (replicas).
+        var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values)
+            .Where(task => task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task))
+            .FirstOrDefault(task => VolumeMounts.Of(state, task).Any(mount => copies.Any(copy =>
+                copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))))));
         if (late is null)
             return new([Update(WithPhase(VolumeMovePhase.Completed))]);
         return InPhase < StartLimit
@@ -229,7 +234,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision End(VolumeMovePhase phase, string message)
     {
         var isSourceIntact = IsSourceIntact();
-        // Nothing is written to the target before the first attempt.
+        // If the source is damaged, the target's partial data may be all that is left. It has none before an attempt.
         var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
         foreach (var copy in Sources.Concat(Targets))
             if (keepsTargets)

@@ -4,15 +4,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Where, when and how a volume, the volumes of a slot template or the cluster state are backed up.</summary>
+/// <summary>Where, when and how to back up a volume, each replica's volume (a template) or the cluster.</summary>
 [MessagePackObject]
 public sealed record BackupPolicy : IStoreObject, INamespaced
 {
     public const string SlotTemplate = SlotTemplates.Slot;
 
-    /// <summary>
-    /// Without a namespace prefix; may contain <see cref="SlotTemplate"/> once. Empty for the cluster state.
-    /// </summary>
+    /// <summary>No namespace prefix; may contain <see cref="SlotTemplate"/> once. Empty for the cluster.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
@@ -138,6 +136,7 @@ public sealed record BackupRetention
     public bool KeepsAll => Last == 0 && !HasPeriods;
 }
 
+/// <summary>A backup stops the tasks, runs a dump command in one, or copies the files while they run.</summary>
 public enum BackupConsistency
 {
     Stop = 0,

@@ -56,9 +56,7 @@ public sealed record Cluster : IStoreObject
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>
-/// Cluster settings. Swarm mode settings that have no effect here are stored so that clients can read them back.
-/// </summary>
+/// <summary>Cluster settings. Ignored Swarm mode settings are stored so that clients can read them back.</summary>
 [MessagePackObject]
 public sealed record ClusterSpec
 {

@@ -118,7 +118,6 @@ public sealed record FormerIdentity
     [Key(2)] public bool IsRequired { get; init; }
 }
 
-/// <summary>The response to a join or a renewal.</summary>
 [MessagePackObject]
 public sealed record JoinResponse
 {

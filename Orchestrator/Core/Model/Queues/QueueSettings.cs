@@ -3,8 +3,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>How a namespace shares the cluster with the others. One namespace with settings enables queues.</summary>
-/// <remarks>Each namespace is then a fair-share queue, as in Kueue or YARN. To reclaim is to preempt another.</remarks>
+/// <summary>A namespace's fair-share queue, as in Kueue or YARN. Queues are on once any namespace has one.</summary>
+/// <remarks>To "reclaim" is to preempt the tasks of other queues.</remarks>
 [MessagePackObject]
 public sealed record QueueSettings
 {
@@ -15,7 +15,7 @@ public sealed record QueueSettings
     /// <summary>Null means <see cref="DefaultWeight"/>.</summary>
     [Key(0)] public int? Weight { get; init; }
 
-    /// <summary>In the order of their resources.</summary>
+    /// <summary>Sorted by resource.</summary>
     [Key(1)] public ImmutableArray<ResourceGuarantee> Guarantees { get; init; } = [];
 
     [Key(2)] public ReclaimPolicy Reclaim { get; init; }

@@ -40,7 +40,7 @@ internal sealed class WatchEndpoint(ApiContext context)
         {
             var change = manager.Store.ChangeSince(state.Index);
             var next = manager.Group.Status;
-            var groupChanged = !next.IsSameAs(group);
+            var groupChanged = !next.IsSameAs(group); // the managers' Raft status is not part of the stored state
             if (change is null && !groupChanged)
             {
                 if (++idleTicks % KeepAliveTicks == 0)

@@ -4,14 +4,11 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>
-/// Restricts images to <see cref="AccessSettings.AllowedRegistries"/>, and private images to their namespace, for every
-/// caller. Pure.
-/// </summary>
+/// <summary>For all callers, enforces allowed registries and keeps private images in their namespace. Pure.</summary>
 internal static class ImagePolicy
 {
-    /// <summary>Appended to an entry to parse it as an image name.</summary>
-    private const string Probe = "/x/x";
+    /// <summary>Appended to an allowlist entry to parse it as an image name.</summary>
+    private const string Dummy = "/x/x";
 
     /// <param name="entry">a registry, optionally with a path: <c>ghcr.io/team</c></param>
     /// <returns>the entry as it is stored</returns>
@@ -20,13 +17,13 @@ internal static class ImagePolicy
         var prefix = entry.TrimEnd('/');
         var host = prefix.Split('/')[0];
         var isHost = host.AsSpan().ContainsAny('.', ':') || host == "localhost";
-        return isHost && RepositoryOf(prefix + Probe) is { } name && name.EndsWith(Probe, StringComparison.Ordinal)
-            ? name[..^Probe.Length]
+        return isHost && RepositoryOf(prefix + Dummy) is { } name && name.EndsWith(Dummy, StringComparison.Ordinal)
+            ? name[..^Dummy.Length]
             : throw ApiException.Bad($"AllowedRegistries: '{entry}' is not a valid registry: expected a host with an "
                 + "optional path, such as ghcr.io/team or docker.io/library");
     }
 
-    /// <summary>A service that keeps its image can still be scaled and changed after the list has changed.</summary>
+    /// <summary>Checks only changed images, so a service can still be updated after the allowlist changes.</summary>
     public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
     {
         foreach (var change in changes)
@@ -47,7 +44,7 @@ internal static class ImagePolicy
     {
         var ns = Namespaces.FromStored(spec.Namespace);
         Require(state, ns, image);
-        // An engine finds an image by any prefix of its ID.
+        // An engine finds an image by any prefix of its ID, which would bypass the check of the owner above.
         if (spec.Restrictions.HasFlag(HostRestrictions.NoProcessRuntime) && RepositoryOf(image) is null
             && ImageCatalog.Copies(state).Any(copy => (PrivateImages.OwnerOf(copy.Image.Reference) ?? ns) != ns))
             throw ApiException.Forbidden(

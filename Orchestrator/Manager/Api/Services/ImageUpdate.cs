@@ -8,8 +8,8 @@ using Orchestrator.Manager.Api.Images;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>
-/// Updates a service's image, pinned to the digest that the tag currently resolves to. Nothing else changes, and the
-/// service's update policy controls how its tasks are replaced.
+/// Runs a deploy webhook: updates a service's image, pinned to the digest that the tag currently resolves to. Nothing
+/// else changes, and the service's update policy controls how its tasks are replaced.
 /// </summary>
 internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registries)
 {
@@ -26,7 +26,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             var desired = Requested(service.Spec, tag, named);
             var found = await ResolveAsync(service, desired, isExplicit: tag.Length + named.Length > 0, ct);
             var changed = found.Image != before;
-            // After a concurrent image change, resolve again: this digest may be older than the stored one.
+            // Null after a concurrent image change. Then resolve again: this digest may be older than the stored one.
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
                 manager, hook.ServiceId, spec => spec.Template.Container.Image == before ? With(spec, found) : null,
                 $"hook {hook.Id}", ct);
@@ -72,7 +72,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private async Task<Resolved> ResolveAsync(
         Service service, ImageName desired, bool isExplicit, CancellationToken ct)
     {
-        var pushed = GeneratedTags.Find(manager.State, desired);
+        var pushed = GeneratedTags.Find(manager.State, desired); // a stack's build, pushed directly to the nodes
         // Images preloaded on the nodes cannot be found by a registry digest.
         var isPreloaded = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
         if (isPreloaded && !isExplicit)

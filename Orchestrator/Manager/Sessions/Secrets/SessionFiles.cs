@@ -5,8 +5,8 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 namespace Orchestrator.Manager.Sessions.Secrets;
 
 /// <summary>
-/// Tracks the secrets and configs that a session's agent holds: only those of its node's tasks. Their content is
-/// immutable, so comparing IDs is enough.
+/// Tracks the secrets and configs ("files") that a connected agent holds: only those of its node's tasks. Their content
+/// is immutable, so comparing IDs is enough.
 /// </summary>
 /// <param name="known">the files that the agent has from an earlier session</param>
 internal sealed class SessionFiles(IEnumerable<FileId> known)
@@ -20,7 +20,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
     private TaskMap? _tasks;
 
     /// <summary>The file changes to send before the assignments of this state.</summary>
-    /// <param name="hasDrivers">false for version 0.2, which would treat a driver's secret as empty</param>
+    /// <param name="hasDrivers">the agent supports secret drivers; 0.2 would treat such a secret as empty</param>
     public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool hasDrivers = false)
     {
         var tasks = state.TasksOn(node);

@@ -33,7 +33,7 @@ internal sealed class ErrorPages(GatewayPolicy policy, ImmutableArray<GatewayPag
     {
         var match = policy.ErrorPages.LastOrDefault(page => page.Status == status);
         if (status is 502 or 503 or 504)
-            match ??= policy.ErrorPages.LastOrDefault(page => page.Status == 0);
+            match ??= policy.ErrorPages.LastOrDefault(page => page.Status == 0); // the default page
         return Named(match?.Config);
     }
 

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>The PID file of the running helper.</summary>
+/// <summary>The PID file of the network helper, the process that serves the Docker network plugin and DNS.</summary>
 /// <param name="StartTicks">distinguishes the helper from a later process with the same PID</param>
 /// <param name="ConfigHash">a hash of the binary, router and options; a helper with another hash is replaced</param>
 internal sealed record HelperRecord(int Pid, long StartTicks, string ConfigHash)

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// Diagnoses the overlay path to each other node: pings it, finds the largest packet that passes, and for a node that
 /// does not respond, checks whether its packets at least arrive at this host.
 /// </summary>
-/// <param name="router">the path of the router's network namespace</param>
+/// <param name="router">the path of the router: the network namespace that carries a node's overlay traffic</param>
 internal sealed class ConnectivityCheck(
     NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time)
 {
@@ -65,8 +65,7 @@ internal sealed class ConnectivityCheck(
         (await RouterPing.SendAsync(router, echoes, tries, time, ct))
         .GroupBy(echo => echo.Node).ToDictionary(node => node.Key, node => node.Max(echo => echo.Bytes));
 
-    /// <summary>Pings again, and records the senders to the data port before the host's firewall drops them.</summary>
-    /// <returns>the senders' addresses</returns>
+    /// <summary>Pings again. Returns the senders to the data port, recorded before the host's firewall.</summary>
     private async Task<HashSet<string>> RecordSendersAsync(
         IEnumerable<RoutedNode> failed, NetworkView view, CancellationToken ct)
     {

@@ -22,7 +22,7 @@ internal enum StorageKind
     Renamed,
 }
 
-/// <summary>A mount that may hold a task's data.</summary>
+/// <summary>A mount that may hold the data of a Docker Swarm task, classified for the import into swarmnet.</summary>
 /// <param name="Name">the volume or the host path, expanded as far as it is known</param>
 internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountDto Mount)
 {
@@ -49,7 +49,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
                 continue;
             if (Uses(name, ".Task.ID") || Uses(name, ".Task.Name"))
                 yield return new(StorageKind.Temporary, name, mount);
-            else if (Hostname().Replace(name, "").Contains("{{", StringComparison.Ordinal))
+            else if (HostnamePlaceholder().Replace(name, "").Contains("{{", StringComparison.Ordinal))
                 yield return new(StorageKind.Renamed, name, mount);
             else if (!isBind)
                 yield return new(KindOf(name, mount, cluster), name, mount);
@@ -59,7 +59,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
         }
     }
 
-    /// <summary>An existing volume decides, because engines ignore the options of later mounts.</summary>
+    /// <summary>Existing volumes decide (the most local one): engines ignore the options of later mounts.</summary>
     private static StorageKind KindOf(string name, MountDto mount, NewCluster cluster)
     {
         var kind = cluster.EngineVolumes.Where(volume => volume.Name == name).Select(volume => volume.Driver)
@@ -68,35 +68,38 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
         if (kind == StorageKind.Remote && KindOf(mount.VolumeOptions?.DriverConfig) != StorageKind.Remote
             && cluster.Nodes.Any(node => !cluster.HostsWith(name).Contains(node.Description.Hostname)))
             return StorageKind.HostPath;
-        return kind != StorageKind.Local ? kind
-            : name.Length == 0 ? StorageKind.Temporary
-            : Uses(name, ".Node.Hostname") ? StorageKind.HostPath
-            : kind;
+        if (kind != StorageKind.Local)
+            return kind;
+        if (name.Length == 0)
+            return StorageKind.Temporary; // an anonymous volume
+        return Uses(name, ".Node.Hostname") ? StorageKind.HostPath : StorageKind.Local;
     }
 
     private static StorageKind KindOf(DriverDto? driver)
     {
         string Option(string name) => driver?.Options?.GetValueOrDefault(name) ?? "";
-
-        return driver?.Name is not (null or "" or "local") ? StorageKind.Remote
-            : Option("o").Split(',').Any(option => option.Trim() is "bind" or "rbind") ? StorageKind.HostPath
-            : Option("type") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs" ? StorageKind.Local
-            : StorageKind.Remote;
+        if (driver?.Name is not (null or "" or "local"))
+            return StorageKind.Remote;
+        if (Option("o").Split(',').Any(option => option.Trim() is "bind" or "rbind"))
+            return StorageKind.HostPath;
+        var isDisk = Option("type") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs";
+        return isDisk ? StorageKind.Local : StorageKind.Remote;
     }
 
     private static bool Uses(string? text, string field) => text is not null
         && text.Contains("{{", StringComparison.Ordinal) && text.Contains(field, StringComparison.Ordinal);
 
-    private static string Expand(string source, OldService service, int slot) => Action().Replace(source, action =>
-        action.Groups["label"] is { Success: true } label ? service.Spec.Labels?.GetValueOrDefault(label.Value) ?? ""
-        : action.Groups["name"].Success ? service.Name
+    /// <summary>Fills in the Go template placeholders for a label, the service's name and the slot number.</summary>
+    private static string Expand(string source, OldService service, int slot) => Placeholder().Replace(source, match =>
+        match.Groups["label"] is { Success: true } label ? service.Spec.Labels?.GetValueOrDefault(label.Value) ?? ""
+        : match.Groups["name"].Success ? service.Name
         : slot == 0 ? ""
         : slot.ToString(CultureInfo.InvariantCulture));
 
     [GeneratedRegex("""\{\{\s*(\.Task\.Slot|(?<name>\.Service\.Name)|index\s+\.Service\.Labels\s+"(?<label>[^"\\]*)")"""
         + @"\s*\}\}")]
-    private static partial Regex Action();
+    private static partial Regex Placeholder();
 
     [GeneratedRegex(@"\{\{\s*\.Node\.Hostname\s*\}\}")]
-    private static partial Regex Hostname();
+    private static partial Regex HostnamePlaceholder();
 }

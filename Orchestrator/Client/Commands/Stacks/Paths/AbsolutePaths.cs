@@ -4,11 +4,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Finds the absolute bind mount sources that pin a service to a node, and warns about the others.</summary>
+/// <summary>
+/// Finds the absolute bind mount sources that pin a service to a node, like node affinity: those on a local disk that
+/// a new service writes to. Warns about other newly mounted paths whose content may differ between nodes.
+/// </summary>
 internal static class AbsolutePaths
 {
     /// <summary>Existing services keep their placement: their data may be on several nodes already.</summary>
-    /// <returns>see <see cref="PathBindRequestDto.AbsolutePaths"/></returns>
+    /// <returns>for each path that pins, the host names of the nodes where it has content</returns>
     public static async Task<IReadOnlyDictionary<string, IReadOnlyList<string>>> FindAsync(
         Invocation run, StackSteps steps, CancellationToken ct)
     {
@@ -34,7 +37,7 @@ internal static class AbsolutePaths
             {
                 if (!isPinned || use.Step.Before is not null)
                     WarnOfUnpinned(run, use, search);
-                else if (search is { Nodes.Count: 0, IsComplete: true }) // as Docker Compose does
+                else if (search is { Nodes.Count: 0, IsComplete: true }) // empty everywhere: create it, as Compose does
                     use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
             }
         }
@@ -61,9 +64,9 @@ internal static class AbsolutePaths
             + ". Add a placement constraint.");
     }
 
+    /// <summary>One service's bind mount. The step's <c>Before</c> is null for a new service.</summary>
     private sealed record Use(string Path, ServiceStep Step, MountDto Mount)
     {
-        /// <summary>The service's deployed mount of the path.</summary>
         public MountDto? Before => Step.Before?.Spec.Mounts().FirstOrDefault(old => old.Source == Mount.Source);
     }
 }

@@ -78,7 +78,7 @@ internal sealed class PathEndpoints(ApiContext context)
     {
         var manager = RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
-        var users = UsersOf(request, manager.State, manager.Namespace);
+        var services = UsersOf(request, manager.State, manager.Namespace);
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
         {
@@ -86,7 +86,7 @@ internal sealed class PathEndpoints(ApiContext context)
                     node => !request.Local && node.IsReady && node.Description.Hostname == request.Hostname)
                 ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");
             pinner = new HostPathPinner(state, origin, request.Local, manager.Time.GetUtcNow());
-            return pinner.PinPaths(users);
+            return pinner.PinPaths(services);
         }, http.RequestAborted);
         await RespondAsync(http, pinner.Records, pinner.Warnings);
     }
@@ -110,7 +110,7 @@ internal sealed class PathEndpoints(ApiContext context)
         await RespondAsync(http, records, []);
     }
 
-    /// <summary>The request's services (the users of the paths), each with the listed paths that it mounts.</summary>
+    /// <summary>The request's services, each with the listed paths that it mounts.</summary>
     private static List<ServicePaths> UsersOf(PathBindRequestDto request, StateSnapshot state, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -118,21 +118,21 @@ internal sealed class PathEndpoints(ApiContext context)
             names[MountSources.Normalize(source)] = Math.Max(source.Length, name.Length) <= MaxPathLength
                 ? name
                 : throw ApiException.Bad($"Paths: a path is longer than {MaxPathLength} characters");
-        var users = new List<ServicePaths>();
+        var services = new List<ServicePaths>();
         foreach (var dto in request.Services ?? [])
         {
             // A slash would select the record of another namespace.
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.Read(dto) with { Namespace = ns };
-            var user = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
+            var paths = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
                 .Where(path => names.ContainsKey(path.Source))
                 .Select(path => path with { Name = names[path.Source] }));
             var isNew = state.ServiceNamed(spec.Name) is null;
-            users.Add(isNew && request.AbsolutePaths is { } absolute ? user.WithAbsolutePaths(absolute) : user);
+            services.Add(isNew && request.AbsolutePaths is { } absolute ? paths.WithAbsolutePaths(absolute) : paths);
         }
-        return users.Count <= MaxServices && users.Sum(user => user.Paths.Length + user.Volumes.Length) <= MaxMounts
-            ? users
+        return services.Count <= MaxServices && services.Sum(one => one.Paths.Length + one.Volumes.Length) <= MaxMounts
+            ? services
             : throw ApiException.Bad(
                 $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");
     }

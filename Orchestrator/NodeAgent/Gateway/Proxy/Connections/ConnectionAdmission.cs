@@ -9,7 +9,8 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
-/// <summary>Limits connections, and reads their preamble before TLS and HTTP begin.</summary>
+/// <summary>Limits the proxy's connections, and reads their first bytes before TLS and HTTP begin.</summary>
+/// <remarks>The mesh listener gets redirected calls between services; the others are the ingress gateway's.</remarks>
 internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, TimeProvider time)
 {
     private readonly Lock _gate = new();
@@ -29,13 +30,13 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
             Origin = kind == ListenerKind.Mesh ? null : OriginOf(connection, state.Table.Clients),
         };
         var table = state.Table;
-        var isBalancer = kind != ListenerKind.Mesh && table.ProxyProtocolPeers.Contains(client.Peer.Address);
-        var key = isBalancer || table.TrustedProxies.Contains(client.Peer.Address) ? null : client.Peer.Key;
+        var expectsProxyHeader = kind != ListenerKind.Mesh && table.ProxyProtocolPeers.Contains(client.Peer.Address);
+        var key = expectsProxyHeader || table.TrustedProxies.Contains(client.Peer.Address) ? null : client.Peer.Key;
         if (!TryEnter(connection, client, key))
             return;
         try
         {
-            if (!await TryReadPreambleAsync(connection, client, isBalancer))
+            if (!await TryReadPreambleAsync(connection, client, expectsProxyHeader))
                 return;
             connection.Features.Set(client);
             await next(connection);
@@ -52,8 +53,8 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         (IPEndPoint)connection.LocalEndPoint!);
 
     /// <summary>
-    /// The uplink is the veth pair between the host and the router (the network namespace for overlay traffic). The
-    /// host rewrites an external client's destination to an uplink address, but not a task's.
+    /// Null unless the client is a local task. The host rewrites an external client's destination, but not a task's,
+    /// to an address of the uplink: the veth pair between the host and the router (the overlay's network namespace).
     /// </summary>
     private static TaskOrigin? OriginOf(ConnectionContext connection, TaskClients clients)
     {
@@ -65,7 +66,7 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
             : new TaskOrigin(ClientAddress.Unmap(((IPEndPoint)connection.RemoteEndPoint!).Address), dialled);
     }
 
-    /// <param name="key">null if the peer is a proxy for many clients</param>
+    /// <param name="key">for the per-client limit; null if the peer is a proxy for many clients</param>
     private bool TryEnter(ConnectionContext connection, ClientConnection client, string? key)
     {
         ConnectionContext? oldest = null;
@@ -106,9 +107,9 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
     /// <summary>Consumes a PROXY protocol header, and detects HTTP/2 without TLS.</summary>
     /// <returns>false if the connection is to be closed</returns>
     private async Task<bool> TryReadPreambleAsync(
-        ConnectionContext connection, ClientConnection client, bool isBalancer)
+        ConnectionContext connection, ClientConnection client, bool expectsProxyHeader)
     {
-        if (client.Kind == ListenerKind.Https && !isBalancer)
+        if (client.Kind == ListenerKind.Https && !expectsProxyHeader)
             return true;
         var input = connection.Transport.Input;
         var closing = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
@@ -120,15 +121,15 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
             limit.Token, closing.ConnectionClosedRequested);
         try
         {
-            while (isBalancer)
+            while (expectsProxyHeader)
             {
                 var read = await input.ReadAsync(linked.Token);
                 var status = ConsumeProxyHeader(connection, client, read.Buffer, read.IsCompleted);
                 if (status == OperationStatus.InvalidData)
                     return false;
-                isBalancer = status != OperationStatus.Done;
+                expectsProxyHeader = status != OperationStatus.Done;
             }
-            while (client.Kind != ListenerKind.Https)
+            while (client.Kind != ListenerKind.Https) // peeks until there are enough bytes to compare with the preface
             {
                 var read = await input.ReadAsync(linked.Token);
                 var start = FirstBytes(read.Buffer, CleartextHttp2.Preface.Length);
