@@ -160,7 +160,7 @@ public sealed partial class Agent : IDisposable
             .. _standalone.Start(stop.Token), _fence.RunAsync(stop.Token),
             _trust.ReconcileAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
             _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
-            _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.StoreIdentitiesAsync(stop.Token),
+            _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.WriteIdentitiesAsync(stop.Token),
             _imageGuard.RunAsync(stop.Token),
         ];
         await AwaitAllAsync(loops, stop);

@@ -17,7 +17,7 @@ internal sealed class LeadershipTracker
             Current = new Leadership(applied.Term);
     }
 
-    public void Check(RaftCore core)
+    public void EndIfSteppedDown(RaftCore core)
     {
         if (Current is not { } current || (core.Role == RaftRole.Leader && core.Term == current.Term))
             return;

@@ -8,7 +8,7 @@ namespace Orchestrator.Raft;
 /// Not thread-safe: only the Raft node's event loop calls it.
 /// </summary>
 internal sealed class LogApplier(
-    NodeLoopContext context, LeadershipTracker leadership, OutstandingProposals proposals, OutstandingChanges changes)
+    NodeLoopContext context, LeadershipTracker leadership, OutstandingProposals proposals, OutstandingChanges membershipChanges)
 {
     private readonly SnapshotTaker _snapshots = new(context.Options, context.Disk);
     private AppliedState _applied = context.Start;
@@ -41,8 +41,8 @@ internal sealed class LogApplier(
         snapshot.Restore();
         _applied = snapshot.Applied;
         context.SetApplied(Index);
-        _snapshots.Restart();
-        changes.Complete(_applied.Position);
+        _snapshots.Reset();
+        membershipChanges.Complete(_applied.Position);
         proposals.ParkAll(); // commands inside the snapshot are never applied here, so they are proposed again
     }
 
@@ -53,9 +53,9 @@ internal sealed class LogApplier(
             ? new AppliedState(entry.Position, MembershipCodec.Decode(entry.Payload.Span))
             : _applied with { Position = entry.Position };
         context.SetApplied(Index);
-        _snapshots.Count(entry);
+        _snapshots.OnApplied(entry);
         leadership.Begin(entry, context.Core); // acts only on the no-op entry of this leader's term
-        changes.Complete(entry.Position);
+        membershipChanges.Complete(entry.Position);
         if (command is { } done)
             proposals.Complete(done);
     }

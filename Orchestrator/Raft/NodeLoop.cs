@@ -219,7 +219,7 @@ internal sealed class NodeLoop
     /// <summary>Ends a lost leadership, and resends pending requests to a new leader.</summary>
     private void CheckLeader()
     {
-        _leadership.Check(_core);
+        _leadership.EndIfSteppedDown(_core);
         var leader = new LeaderInTerm(_core.Leader, _core.Term);
         if (leader == _leader)
             return;

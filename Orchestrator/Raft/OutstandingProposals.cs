@@ -28,7 +28,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     public void Add(Proposal proposal, RaftCore core, long now)
     {
         proposal.Sequence = _next++;
-        proposal.TakenAt = now;
+        proposal.DequeuedAt = now;
         _all.Add(proposal.Sequence, proposal);
         _bytes += proposal.Command.Length;
         Send(proposal, core, now);
@@ -61,7 +61,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         {
             if (proposal.IsCancelled)
                 Remove(proposal.Sequence);
-            else if (now - proposal.TakenAt > options.TicksOf(options.ProposalTimeout))
+            else if (now - proposal.DequeuedAt > options.TicksOf(options.ProposalTimeout))
                 Fail(proposal.Sequence, ProposalFailure.Overloaded, "the managers did not confirm it within "
                     + $"{options.ProposalTimeout.TotalSeconds:0.#} s");
             else if (!isLeader && now - proposal.SentAt > options.MaxElectionTicks)
@@ -85,7 +85,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     {
         if (!_all.TryGetValue(sequence, out var proposal))
             return;
-        proposal.Copies = Math.Max(0, proposal.Copies - 1);
+        proposal.PendingSends = Math.Max(0, proposal.PendingSends - 1);
         OnRejected(proposal, reason);
     }
 
@@ -103,14 +103,14 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             StartIndex = startIndex,
             Sequence = proposal.Sequence,
             LowestOutstanding = Lowest,
-            IsRetry = proposal.Copies > 0,
+            IsRetry = proposal.PendingSends > 0,
             FenceTerm = proposal.FenceTerm,
             Command = proposal.Command,
         };
         (proposal.SentAt, proposal.IsParked) = (now, false);
         var result = core.Forward(envelope.Encode(), proposal.Sequence);
         if (result == ProposeResult.Accepted)
-            proposal.Copies++;
+            proposal.PendingSends++;
         else
             OnRejected(proposal, result);
     }
@@ -122,7 +122,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             case ProposeResult.TooLarge:
                 Fail(proposal.Sequence, ProposalFailure.TooLarge, "the change exceeds the leader's size limit");
                 break;
-            case ProposeResult.Overloaded when proposal.Copies == 0:
+            case ProposeResult.Overloaded when proposal.PendingSends == 0:
                 Fail(proposal.Sequence, ProposalFailure.Overloaded, "too many changes are waiting for a quorum");
                 break;
             default:
@@ -157,7 +157,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
 
     private static ProposalException Failed(ProposalFailure failure, string reason, Proposal proposal) => new(
         failure,
-        proposal.Copies == 0
+        proposal.PendingSends == 0
             ? $"the change was not made: {reason}. Try again."
             : $"it is not known whether the change was made: {reason}. Check the current state before you try again.");
 }

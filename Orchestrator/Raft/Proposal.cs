@@ -21,13 +21,13 @@ internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, Ca
     public ulong Sequence { get; set; }
 
     /// <summary>How often the proposal was sent to a leader and not rejected.</summary>
-    public int Copies { get; set; }
+    public int PendingSends { get; set; }
 
     /// <summary>The proposal waits to be resent to a leader.</summary>
     public bool IsParked { get; set; }
 
     /// <summary>When the loop dequeued the proposal, in ticks.</summary>
-    public long TakenAt { get; set; }
+    public long DequeuedAt { get; set; }
 
     /// <summary>When the proposal was last sent to a leader, in ticks.</summary>
     public long SentAt { get; set; }

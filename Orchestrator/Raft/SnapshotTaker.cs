@@ -39,7 +39,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
 
     private bool IsWorthTheCost => _stateBytes <= SmallState || _bytes >= _stateBytes / StateToLogRatio;
 
-    public void Count(LogEntry applied)
+    public void OnApplied(LogEntry applied)
     {
         _entries++;
         _bytes += applied.Payload.Length;
@@ -53,7 +53,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     public void Request() => _isRequested = true;
 
     /// <summary>Resets the counters after a leader's snapshot was installed.</summary>
-    public void Restart()
+    public void Reset()
     {
         (_entries, _bytes, _recentBytes) = (0, 0, 0);
         _recent.Clear();

@@ -160,7 +160,7 @@ public sealed class ConnectorTests
     public void An_alias_fits_the_kernel_whatever_else_the_task_is_on()
     {
         var crowded = First with { OtherAddresses = [.. Enumerable.Range(1, 100).Select(i => IPAddress.Parse($"10.7.7.{i}"))] };
-        var alias = VethPair.OfContainer(Endpoint, 1, crowded).Links(exists: true).Split('"')[1];
+        var alias = VethPair.OfContainer(Endpoint, 1, crowded).RouterCommands(exists: true).Split('"')[1];
 
         Assert.That(alias, Has.Length.LessThan(256));
         Assert.That(Attachment.Parse(alias)!.Address, Is.EqualTo(crowded.Address));

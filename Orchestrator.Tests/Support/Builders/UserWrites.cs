@@ -12,7 +12,7 @@ internal static class UserWrites
         Revisions.First(state, WithClaims(state, new Service { Id = id, Meta = ObjectMeta.New(now), Spec = spec }));
 
     public static ImmutableArray<Change> Update(StateSnapshot state, Service old, ServiceSpec spec, DateTimeOffset now) =>
-        [.. Revisions.Next(state, old, WithClaims(state, old with { Spec = spec }), UpdateState.Updating, "update in progress", now)];
+        [.. Revisions.AddNext(state, old, WithClaims(state, old with { Spec = spec }), UpdateState.Updating, "update in progress", now)];
 
     private static Service WithClaims(StateSnapshot state, Service wanted)
     {

@@ -225,7 +225,7 @@ public sealed class AutoscaleCommandTests
 
     private Task ScaleAsync(string name, int replicas) => _cluster.Host.ApplyAsync(
     [
-        .. new AutoscaleController { Floor = (_, _) => replicas }
+        .. new AutoscaleController { ForecastMinimum = (_, _) => replicas }
             .Decide(new(_cluster.State, TimeProvider.System.GetUtcNow(), new IdSource(_ => { })), _cluster.Service(name).Key).Parts.Single().Changes,
     ]);
 }

@@ -80,16 +80,16 @@ public sealed class AutoscalerTests
         Assert.That((decision.To, decision.Limit), Is.EqualTo((expected, limit)));
     }
 
-    [TestCase(0, ZeroDemand.None, 0, 0)]
-    [TestCase(0, ZeroDemand.Wanted, 0, 1)]
-    [TestCase(0, ZeroDemand.Idle, 3, 3)]
-    [TestCase(1, ZeroDemand.None, 0, 1)]
-    [TestCase(1, ZeroDemand.Idle, 0, 0)]
-    [TestCase(1, ZeroDemand.Idle, 1, 1)]
-    public void Only_requests_and_forecasts_move_a_service_to_and_from_zero(int current, ZeroDemand demand, int floor, int expected)
+    [TestCase(0, TrafficDemand.None, 0, 0)]
+    [TestCase(0, TrafficDemand.Wanted, 0, 1)]
+    [TestCase(0, TrafficDemand.Idle, 3, 3)]
+    [TestCase(1, TrafficDemand.None, 0, 1)]
+    [TestCase(1, TrafficDemand.Idle, 0, 0)]
+    [TestCase(1, TrafficDemand.Idle, 1, 1)]
+    public void Only_requests_and_forecasts_move_a_service_to_and_from_zero(int current, TrafficDemand demand, int floor, int expected)
     {
         var policy = Policy("min=0,max=9,rps=1");
-        var input = new ScalingInput(Start, current, [new(policy.Targets[0], 0, current)]) { Zero = demand, Floor = floor };
+        var input = new ScalingInput(Start, current, [new(policy.Targets[0], 0, current)]) { Traffic = demand, Floor = floor };
         Assert.That(new Autoscaler(policy).Decide(input).To, Is.EqualTo(expected));
     }
 

@@ -208,7 +208,7 @@ internal sealed class ScaleToZeroTests
     public void A_forecast_wakes_the_service_and_keeps_its_start_time_and_port()
     {
         var floor = 0;
-        _controller = new AutoscaleController { Floor = (_, _) => floor };
+        _controller = new AutoscaleController { ForecastMinimum = (_, _) => floor };
         _plane.UpdateService(_id, spec => spec with { Labels = spec.Labels.SetItem("swarmnet.autoscale", "min=0,max=1,predict=true") });
         _plane.ChangeTask(Wanted.Key, task => task with
         {

@@ -130,7 +130,7 @@ internal sealed class BackupHistoryProperties
             var plane = cluster.Cluster.Plane;
             Synchronize(cluster, original);
             plane.Apply(Change.Update(cluster.State.Cluster! with { Forks = original.State.Cluster!.Forks }));
-            plane.Apply([.. BackupScheduler.AfterRestore(cluster.State, plane.Now, $"fork{random.Next()}")]);
+            plane.Apply([.. BackupScheduler.AfterClusterRestore(cluster.State, plane.Now, $"fork{random.Next()}")]);
             return cluster;
         }
 

@@ -115,7 +115,7 @@ internal sealed class BackupPlannerTests
         Queue("data", restoreOn: "b");
         Advance();
         _cluster.Plane.Advance(TimeSpan.FromDays(1));
-        Apply([.. BackupScheduler.AfterRestore(State, Now, "restored")]);
+        Apply([.. BackupScheduler.AfterClusterRestore(State, Now, "restored")]);
         Schedule();
         Advance();
         Assert.That(Runs, Is.Empty);

@@ -178,7 +178,7 @@ internal sealed class BackupSetTests
             VolumeCluster.Named("rows-{{.Task.Slot}}"), VolumeCluster.Named("log-{{.Task.Slot}}"), VolumeCluster.Named("keys") with { ReadOnly = true },
         ];
         _rig.Cluster.Create("etcd", mounts[0], replicas: 0, spec => VolumeCluster.Mounting(spec, mounts));
-        Assert.That(new VolumeSiblings(_rig.State, "").Connected("rows-2", _ => true), Is.EqualTo(["log-2"]));
+        Assert.That(new VolumeSiblings(_rig.State, "").Transitive("rows-2", _ => true), Is.EqualTo(["log-2"]));
     }
 
     [Test]

@@ -117,7 +117,7 @@ internal sealed class SafeRestoreTests
     public void A_new_cluster_does_not_take_the_data_of_a_rehearsal()
     {
         var plane = _rig.Cluster.Plane;
-        plane.Apply([.. BackupScheduler.AfterRestore(_rig.State, plane.Now, "rehearsal")]);
+        plane.Apply([.. BackupScheduler.AfterClusterRestore(_rig.State, plane.Now, "rehearsal")]);
         _rig.BackUp("data");
         _rig.ForgetRuns();
         plane.Apply(Change.Update(_rig.State.Cluster! with { Forks = [] }));

@@ -48,7 +48,7 @@ public sealed class DiscoveryLoopTests
         Assert.That(retry.Problem, Is.EqualTo("no token"));
         await File.WriteAllTextAsync(directory.Child("token"), "x", ct);
         await AdvanceAsync(time, seconds: 1);
-        time.Advance(SearchRetry.Period);
+        time.Advance(SearchRetry.PollInterval);
         await running;
 
         Assert.That(string.Join(' ', rounds), Is.EqualTo("0 1 3 7 11 12.5 13.5"));
@@ -93,11 +93,11 @@ public sealed class DiscoveryLoopTests
     /// <summary>Returns when the loop waits again.</summary>
     private static async Task AdvanceAsync(FakeTimeProvider time, int seconds)
     {
-        await time.UntilTimerAsync(SearchRetry.Period);
-        for (var passed = TimeSpan.Zero; passed.TotalSeconds < seconds; passed += SearchRetry.Period)
+        await time.UntilTimerAsync(SearchRetry.PollInterval);
+        for (var passed = TimeSpan.Zero; passed.TotalSeconds < seconds; passed += SearchRetry.PollInterval)
         {
-            time.Advance(SearchRetry.Period);
-            await time.UntilTimerAsync(SearchRetry.Period);
+            time.Advance(SearchRetry.PollInterval);
+            await time.UntilTimerAsync(SearchRetry.PollInterval);
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class SecretRedactionTests
     {
         var container = Inspected(Label);
         container["State"] = JsonNode.Parse("""{"Health":{"Log":[{"Output":"hunter2"}]}}""");
-        SecretRedaction.OfInspected(container);
+        SecretRedaction.RedactInspected(container);
         Assert.That(container.ToJsonString(), Does.Not.Contain("hunter2"));
         Assert.That(string.Join('|', container.Texts("Args").Concat(container.Field("Config").Texts("Env"))),
             Is.EqualTo("<hidden>|-v|<hidden>|A B=<hidden>|A=1"));
@@ -28,7 +28,7 @@ internal sealed class SecretRedactionTests
     public void A_label_that_names_nothing_changes_nothing(string label)
     {
         var container = Inspected(label);
-        SecretRedaction.OfInspected(container);
+        SecretRedaction.RedactInspected(container);
         Assert.That(JsonNode.DeepEquals(container, Inspected(label)));
     }
 
@@ -39,9 +39,9 @@ internal sealed class SecretRedactionTests
         var started = JsonNode.Parse(
             $$"""{"status":"exec_start: c hunter2","Action":"exec_start: c hunter2","Actor":{"Attributes":{"swarmnet.hidden":"{{Label}}"} } }""")!;
         var exec = JsonNode.Parse("""{"ProcessConfig":{"entrypoint":"c","arguments":["hunter2"]}}""")!;
-        SecretRedaction.OfListed(listed);
-        SecretRedaction.OfEvent(started);
-        SecretRedaction.OfExec(exec, Inspected(Label));
+        SecretRedaction.RedactListed(listed);
+        SecretRedaction.RedactEvent(started);
+        SecretRedaction.RedactExec(exec, Inspected(Label));
         Assert.That($"{listed}{started}{exec}", Does.Not.Contain("hunter2"));
         Assert.That((listed.Text("Command"), started.Text("Action")), Is.EqualTo(("run <hidden>", "exec_start: <hidden>")));
     }

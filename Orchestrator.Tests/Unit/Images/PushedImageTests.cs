@@ -40,9 +40,9 @@ public sealed class PushedImageTests
         AddNode("a", Copy(First, 10));
         AddNode("b");
         AddService(First, 2);
-        Assert.That(ImageCatalog.Missing(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), First) }));
+        Assert.That(ImageCatalog.AwaitedByTasks(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), First) }));
         _plane.Converge();
-        Assert.That(ImageCatalog.Missing(_plane.State), Is.Empty);
+        Assert.That(ImageCatalog.AwaitedByTasks(_plane.State), Is.Empty);
     }
 
     [Test]
@@ -135,11 +135,11 @@ public sealed class PushedImageTests
         var image = "app:1@" + PushedReference.DigestOf([1]);
         AddNode("a", Copy(image, 1));
         AddNode("b");
-        Assert.That(ImageCatalog.Spares(_plane.State), Is.Empty);
+        Assert.That(ImageCatalog.NeededSpareCopies(_plane.State), Is.Empty);
         AddService(image, 0);
-        Assert.That(ImageCatalog.Spares(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), image) }));
+        Assert.That(ImageCatalog.NeededSpareCopies(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), image) }));
         AddNode("c", Copy(image, 1));
-        Assert.That(ImageCatalog.Spares(_plane.State), Is.Empty);
+        Assert.That(ImageCatalog.NeededSpareCopies(_plane.State), Is.Empty);
     }
 
     [Test]
@@ -225,7 +225,7 @@ public sealed class PushedImageTests
             Template = new() { Container = new() { Image = "web:1" }, Pod = new() { Containers = [sidecar] } },
         }, stored: null));
         _plane.Settle();
-        Assert.That(ImageCatalog.Missing(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), First) }));
+        Assert.That(ImageCatalog.AwaitedByTasks(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), First) }));
         Assert.That(ImageCatalog.AwaitingDeployment(_plane.State), Is.EqualTo(new[] { First }));
     }
 

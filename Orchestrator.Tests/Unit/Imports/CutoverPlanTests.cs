@@ -326,7 +326,7 @@ public sealed class CutoverPlanTests
         clusters.Reached.Remove("b");
         Assert.That(Left(), Does.StartWith("node b is unreachable"));
 
-        string Left() => string.Join('\n', plan.OldLeftovers(clusters.Scene.Old, clusters.Scene.New.Engines).Select(one => one.Text));
+        string Left() => string.Join('\n', plan.LingeringTasks(clusters.Scene.Old, clusters.Scene.New.Engines).Select(one => one.Text));
     }
 
     [TestCase("running", true, false, null)]
@@ -390,7 +390,7 @@ public sealed class CutoverPlanTests
     {
         var clusters = new TwoClusters();
         clusters.New.Swarm.DataPathPort = port;
-        Assert.That(Open(CutoverPlan.General(clusters.Scene)), Has.Length.EqualTo(blockers));
+        Assert.That(Open(CutoverPlan.GlobalFindings(clusters.Scene)), Has.Length.EqualTo(blockers));
     }
 
     [TestCase("10.5.0.0/24", true, "10.5.0.0/24", 0)]

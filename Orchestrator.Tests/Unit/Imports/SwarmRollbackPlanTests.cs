@@ -115,7 +115,7 @@ public sealed class SwarmRollbackPlanTests
         var original = clusters.Add("shop_db", hosts, Volume("data")).ToJsonString();
         clusters.CutOver(CutoverPhase.Moved, "shop");
         var step = Plan(clusters).Services.Single();
-        var spec = step.Record.Constrain(clusters.Specs["shop_db"], [], perNode: step.PerNode);
+        var spec = step.Record.Constrain(clusters.Specs["shop_db"], [], perNode: step.MaxPerNode);
         Assert.That((int?)spec["TaskTemplate"]!["Placement"]!["MaxReplicas"], Is.EqualTo(limit));
         Assert.That(step.Record.Restore(spec).ToJsonString(), Is.EqualTo(original));
     }

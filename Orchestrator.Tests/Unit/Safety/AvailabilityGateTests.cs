@@ -346,7 +346,7 @@ public sealed class AvailabilityGateTests
     {
         var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = volume, Reason = "held" };
         var draft = new VolumeDraft(State, Plane.Now);
-        VolumeHolds.Mark(draft, [.. draft.CopiesOf(volume)], hold);
+        VolumeHolds.Hold(draft, [.. draft.CopiesOf(volume)], hold);
         Plane.Apply([Change.Create(new VolumeMove { Id = volume }), .. draft.Changes]);
         draft = new VolumeDraft(State, Plane.Now);
         var stop = VolumeHolds.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopCause.VolumeCopy, Plane.Now);

@@ -147,8 +147,8 @@ public sealed class ConstraintChangeTests
         Plane.UpdateService(web, spec => Requiring(spec, "typo"));
         Plane.UpdateService(web, spec => spec, template: true);
         var service = Plane.State.Service(web)!;
-        var back = service with { Spec = Revisions.Previous(Plane.State, service)! };
-        Plane.Apply([.. Revisions.Next(Plane.State, service, back, UpdateState.RollbackStarted, Revisions.RollbackRequested, Plane.Now)]);
+        var back = service with { Spec = Revisions.PreviousSpec(Plane.State, service)! };
+        Plane.Apply([.. Revisions.AddNext(Plane.State, service, back, UpdateState.RollbackStarted, Revisions.RollbackRequested, Plane.Now)]);
         Assert.That(FewestReady(web), Is.EqualTo(3));
     }
 

@@ -45,7 +45,7 @@ public sealed class HotNodeTests
     [Test]
     public void Moves_under_way_count_at_every_stage()
     {
-        _plane.Apply([.. Rebalancer.Begin(Plan(most: 1).Moves, _plane.Now)]);
+        _plane.Apply([.. Rebalancer.Evict(Plan(most: 1).Moves, _plane.Now)]);
         Action[] stages = [() => { }, () => _plane.Settle(), () => _plane.RunAgents(), () => _plane.Settle(), _plane.Converge];
         foreach (var stage in stages)
         {

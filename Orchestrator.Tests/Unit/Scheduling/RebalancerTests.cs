@@ -77,11 +77,11 @@ public sealed class RebalancerTests
         plane.AddService("api", 4);
         plane.Converge();
         plane.AddNode("b");
-        plane.Apply([.. Rebalancer.Begin(Plan(plane, most: 2, web).Moves, plane.Now)]);
+        plane.Apply([.. Rebalancer.Evict(Plan(plane, most: 2, web).Moves, plane.Now)]);
         var next = PlanAll(plane, most: 3);
         Assert.That((next.InProgress, next.Moves.Length), Is.EqualTo((2, 1)));
         Assert.That(next.Moves[0].Service.Spec.Name, Is.EqualTo("api"));
-        Assert.That(next.LeftAlone.Single().Why, Is.EqualTo("some tasks are being moved"));
+        Assert.That(next.SkippedServices.Single().Why, Is.EqualTo("some tasks are being moved"));
         Assert.That(PlanAll(plane, most: 2).Moves, Is.Empty);
     }
 
@@ -92,16 +92,16 @@ public sealed class RebalancerTests
         plane.AddNode("a");
         var web = plane.AddService("web", 2);
         plane.Settle();
-        Assert.That(PlanAll(plane).LeftAlone.Single().Why, Is.EqualTo("not all tasks are running"));
+        Assert.That(PlanAll(plane).SkippedServices.Single().Why, Is.EqualTo("not all tasks are running"));
         plane.Converge();
         plane.UpdateService(web, spec => spec, template: true);
-        Assert.That(PlanAll(plane).LeftAlone.Single(), Has.Property("Why").EqualTo("an update is in progress").And.Property("IsTemporary").True);
+        Assert.That(PlanAll(plane).SkippedServices.Single(), Has.Property("Why").EqualTo("an update is in progress").And.Property("IsTemporary").True);
     }
 
     private static int Rebalance(ControlPlane plane, int most)
     {
         var moves = PlanAll(plane, most).Moves;
-        plane.Apply([.. Rebalancer.Begin(moves, plane.Now)]);
+        plane.Apply([.. Rebalancer.Evict(moves, plane.Now)]);
         for (var minute = 0; minute < 3; minute++)
         {
             plane.Converge();

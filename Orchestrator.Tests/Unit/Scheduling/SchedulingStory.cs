@@ -215,13 +215,13 @@ internal sealed class SchedulingStory
         var plan = Rebalancer.Plan(_plane.State, scope, _plane.Now, _plane.Usage);
         foreach (var move in plan.Moves)
             _output.Append($"  {move.Service.Spec.Name}.{move.Task.Slot} {move.From.Id} → {move.To.Id}: {move.Why}\n");
-        foreach (var left in plan.LeftAlone)
+        foreach (var left in plan.SkippedServices)
             _output.Append($"  {left.Service.Spec.Name} stays: {left.Why}\n");
         foreach (var hot in plan.HotNodes)
             _output.Append($"  {hot.Node.Id} stays hot: {hot.LoadPercent:0} %\n");
-        if (plan is { Moves.IsEmpty: true, LeftAlone.IsEmpty: true })
+        if (plan is { Moves.IsEmpty: true, SkippedServices.IsEmpty: true })
             _output.Append("  nothing to move\n");
-        _plane.Apply([.. Rebalancer.Begin(plan.Moves, _plane.Now)]);
+        _plane.Apply([.. Rebalancer.Evict(plan.Moves, _plane.Now)]);
         _evicted.UnionWith(plan.Moves.Select(move => move.Task.Key));
         _plane.Converge();
         foreach (var move in plan.Moves)

@@ -42,12 +42,12 @@ public sealed class PluginSecretsTests
         Start().Apply(Value("one"));
         var restarted = Start();
         restarted.Apply(Value("two"));
-        Assert.That(restarted.SecretsOf(WithVariable, Context).Distinct().Single(), Is.EqualTo("one"));
+        Assert.That(restarted.ValuesToRedact(WithVariable, Context).Distinct().Single(), Is.EqualTo("one"));
     }
 
     [Test]
     public void A_prepared_task_does_not_start_after_a_reboot_has_lost_the_value() => Assert.That(
-        () => Start().Require(Context.TaskId, WithVariable), Throws.TypeOf<RuntimeException>().With.Message.Contains("were lost"));
+        () => Start().VerifyFiles(Context.TaskId, WithVariable), Throws.TypeOf<RuntimeException>().With.Message.Contains("were lost"));
 
     private static ProvidedSecret Value(string text) => new() { TaskId = Context.TaskId, Id = Db.Id, Data = Encoding.UTF8.GetBytes(text) };
 

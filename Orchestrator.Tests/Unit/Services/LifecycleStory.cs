@@ -108,10 +108,10 @@ internal sealed class LifecycleStory
     private void RollBack(ServiceId id)
     {
         var service = _plane.State.Service(id)!;
-        if (Revisions.Previous(_plane.State, service) is not { } before)
+        if (Revisions.PreviousSpec(_plane.State, service) is not { } before)
             _output.Append(CultureInfo.InvariantCulture, $"  there is no way back for {service.Spec.Name}\n");
         else
-            _plane.Apply([.. Revisions.Next(_plane.State, service, service with { Spec = before },
+            _plane.Apply([.. Revisions.AddNext(_plane.State, service, service with { Spec = before },
                 UpdateState.RollbackStarted, Revisions.RollbackRequested, _plane.Now)]);
     }
 
@@ -133,7 +133,7 @@ internal sealed class LifecycleStory
     }
 
     private void Deploy(Service service, (string Key, string Value)[] settings) =>
-        _plane.Apply([.. Revisions.Next(_plane.State, service, service with { Spec = Applied(settings, service.Spec) },
+        _plane.Apply([.. Revisions.AddNext(_plane.State, service, service with { Spec = Applied(settings, service.Spec) },
             UpdateState.Updating, Revisions.InProgress, _plane.Now, isDeployment: true)]);
 
     private void Kill(string name) => _plane.Report(Running(name), TaskState.Failed, "killed");

@@ -74,7 +74,7 @@ internal sealed class LocalHandoverTests
             plane.AddNetworkedTask(db, "t2", "one");
         var view = NetworkView.Empty.With(new() { Complete = true, Tasks = [.. ServiceRoutes.Of(plane.State, db, null)!.Tasks.Values] })!;
         Assert.That(view.Tasks["t1"].Serves, Is.False);
-        Assert.That((view.WithoutManagers() ?? view).Tasks["t1"].Serves, Is.EqualTo(!hasPeer));
+        Assert.That((view.WithReplacementsReady() ?? view).Tasks["t1"].Serves, Is.EqualTo(!hasPeer));
     }
 
     private static (VolumeCluster Cluster, ServiceTask Next) Stopping(

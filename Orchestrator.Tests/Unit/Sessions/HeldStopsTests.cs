@@ -39,13 +39,13 @@ public sealed class HeldStopsTests
     public void The_stop_waits_for_every_node_that_may_send_to_the_task()
     {
         Stop("t1");
-        Assert.That(held.Has(Task1));
+        Assert.That(held.IsHeld(Task1));
         held.Acknowledge(new NodeId("one"), table.Version);
-        Assert.That(held.Has(Task1));
+        Assert.That(held.IsHeld(Task1));
         held.Acknowledge(new NodeId("two"), table.Version - 1);
-        Assert.That(held.Has(Task1), "what it goes by has the task in it");
+        Assert.That(held.IsHeld(Task1), "what it goes by has the task in it");
         held.Acknowledge(new NodeId("two"), table.Version);
-        Assert.That(held.Has(Task1), Is.False);
+        Assert.That(held.IsHeld(Task1), Is.False);
     }
 
     [Test]
@@ -54,16 +54,16 @@ public sealed class HeldStopsTests
         sessions.Remove(sessions.Find(new NodeId("two"))!, "it restarts");
         Stop("t1");
         held.Acknowledge(new NodeId("one"), table.Version);
-        Assert.That(held.Has(Task1));
+        Assert.That(held.IsHeld(Task1));
         plane.SetNodeState("two", NodeState.Down);
         UpdateRoutes();
-        Assert.That(held.Has(Task1), Is.False);
+        Assert.That(held.IsHeld(Task1), Is.False);
 
         plane.AddNetworkedTask(plane.State.ServiceNamed("web")!.Id, "t3", "one");
         UpdateRoutes();
         Stop("t3");
         held.Acknowledge(new NodeId("one"), table.Version);
-        Assert.That(held.Has(new TaskId("t3")), Is.False, "nobody waits for a node that is down");
+        Assert.That(held.IsHeld(new TaskId("t3")), Is.False, "nobody waits for a node that is down");
     }
 
     [Test]
@@ -74,9 +74,9 @@ public sealed class HeldStopsTests
         SetError("unhealthy container");
         held.Acknowledge(new NodeId("one"), table.Version);
         held.Acknowledge(new NodeId("two"), table.Version - 2);
-        Assert.That(held.Has(Task1), "only the first time is over");
+        Assert.That(held.IsHeld(Task1), "only the first time is over");
         held.Acknowledge(new NodeId("two"), table.Version);
-        Assert.That(held.Has(Task1), Is.False);
+        Assert.That(held.IsHeld(Task1), Is.False);
 
         void SetError(string error)
         {
@@ -93,9 +93,9 @@ public sealed class HeldStopsTests
         Stop("t1");
         await clock.UntilTimerAsync(HeldStops.NodeTimeout);
         clock.Advance(HeldStops.NodeTimeout - TimeSpan.FromMilliseconds(1));
-        Assert.That(held.Has(Task1));
+        Assert.That(held.IsHeld(Task1));
         clock.Advance(TimeSpan.FromMilliseconds(1));
-        await Eventually.True("the task is let go", () => !held.Has(Task1));
+        await Eventually.True("the task is let go", () => !held.IsHeld(Task1));
         await sessions.Find(new NodeId("one"))!.WaitForWakeAsync(ct);
         await stop.CancelAsync();
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -111,9 +111,9 @@ public sealed class HeldStopsTests
         Pass(HeldStops.NodeTimeout * 2);
         sessions.Open(new NodeId("two"));
         Pass(HeldStops.NodeTimeout - TimeSpan.FromSeconds(1));
-        Assert.That((held.Has(Task1), held.Has(new TaskId("t2"))), Is.EqualTo((true, true)));
+        Assert.That((held.IsHeld(Task1), held.IsHeld(new TaskId("t2"))), Is.EqualTo((true, true)));
         Pass(TimeSpan.FromSeconds(1));
-        Assert.That((held.Has(Task1), held.Has(new TaskId("t2"))), Is.EqualTo((false, false)));
+        Assert.That((held.IsHeld(Task1), held.IsHeld(new TaskId("t2"))), Is.EqualTo((false, false)));
     }
 
     [Test]
@@ -123,11 +123,11 @@ public sealed class HeldStopsTests
         held.Acknowledge(new NodeId("one"), table.Version);
         for (var time = TimeSpan.Zero; time < HeldStops.TotalTimeout; time += HeldStops.NodeTimeout / 2)
         {
-            Assert.That(held.Has(Task1), $"after {time}");
+            Assert.That(held.IsHeld(Task1), $"after {time}");
             sessions.Open(new NodeId("two"));
             Pass(HeldStops.NodeTimeout / 2);
         }
-        Assert.That(held.Has(Task1), Is.False);
+        Assert.That(held.IsHeld(Task1), Is.False);
     }
 
     [Test]
@@ -136,13 +136,13 @@ public sealed class HeldStopsTests
         plane.SetNodeState("one", NodeState.Down);
         UpdateRoutes();
         Stop("t1");
-        Assert.That(held.Has(Task1), Is.False);
+        Assert.That(held.IsHeld(Task1), Is.False);
         plane.SetNodeState("one", NodeState.Ready);
         UpdateRoutes();
         held.Acknowledge(new NodeId("two"), table.Version);
-        Assert.That(held.Has(Task1));
+        Assert.That(held.IsHeld(Task1));
         held.Acknowledge(new NodeId("one"), table.Version);
-        Assert.That(held.Has(Task1), Is.False);
+        Assert.That(held.IsHeld(Task1), Is.False);
     }
 
     [Test]
@@ -151,10 +151,10 @@ public sealed class HeldStopsTests
         Stop("t1");
         var next = new HeldStops(new SessionTable(clock), clock);
         next.Begin(before: null, table);
-        Assert.That(next.Has(Task1));
+        Assert.That(next.IsHeld(Task1));
         next.Acknowledge(new NodeId("one"), table.Version);
         next.Acknowledge(new NodeId("two"), table.Version);
-        Assert.That(next.Has(Task1), Is.False);
+        Assert.That(next.IsHeld(Task1), Is.False);
     }
 
     [Test]
@@ -167,7 +167,7 @@ public sealed class HeldStopsTests
         UpdateRoutes();
         Stop("t3");
         Stop("t4");
-        Assert.That((held.Has(new TaskId("t3")), held.Has(new TaskId("t4"))), Is.EqualTo((false, false)));
+        Assert.That((held.IsHeld(new TaskId("t3")), held.IsHeld(new TaskId("t4"))), Is.EqualTo((false, false)));
     }
 
     private void Stop(string task)

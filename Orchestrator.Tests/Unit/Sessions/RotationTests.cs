@@ -146,7 +146,7 @@ public sealed class RotationTests
         held = new HeldStops(sessions, clock);
         table = RouteTable.Of(plane.State);
         held.Begin(before: null, table);
-        foreach (var host in hosts.Where(host => host.View.Number == 0 || random.Next(4) > 0))
+        foreach (var host in hosts.Where(host => host.View.Version == 0 || random.Next(4) > 0))
             Greet(host);
     }
 
@@ -167,7 +167,7 @@ public sealed class RotationTests
             host.Sets.Enqueue(set);
         else
             held.Acknowledge(host.Id, host.Session.AppliedVersion);
-        var delta = AssignmentDiff.Between(host.Told, table.State, host.Id, held.Has);
+        var delta = AssignmentDiff.Between(host.Told, table.State, host.Id, held.IsHeld);
         if (ReferenceEquals(host.Told, AssignmentView.Empty))
             host.Listening.IntersectWith(delta.Put.Select(task => task.TaskId));
         host.Told = delta.Next;
@@ -221,7 +221,7 @@ public sealed class RotationTests
         {
             while (Sets.TryDequeue(out var set))
                 (View, Absences) = (View.With(set)!, 0);
-            Session.Acknowledge(View.Number);
+            Session.Acknowledge(View.Version);
             held.Acknowledge(id, Session.AppliedVersion);
         }
 

@@ -241,7 +241,7 @@ public sealed class ControlPlaneSimulationTests
     private static void Rebalance(ControlPlane plane)
     {
         var scope = new RebalanceScope(plane.State.Services.Values, MaxMoves: 1 + plane.Random.Next(5), WithLocalData: false);
-        plane.Apply([.. Rebalancer.Begin(Rebalancer.Plan(plane.State, scope, plane.Now).Moves, plane.Now)]);
+        plane.Apply([.. Rebalancer.Evict(Rebalancer.Plan(plane.State, scope, plane.Now).Moves, plane.Now)]);
     }
 
     private static void AddService(ControlPlane plane)

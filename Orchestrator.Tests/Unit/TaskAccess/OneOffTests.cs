@@ -113,11 +113,11 @@ public sealed class OneOffTests
         _shop.Cluster.Plane.ChangeNode("a", node => node with { Spec = node.Spec with { Role = NodeRole.Manager } });
         var (_, job) = await StartJobAsync("shop_app");
         var (restarted, other) = (new OneOffSessions(), new NodeId("b"));
-        Assert.That(Context.OneOffs.Abandoned(State, Manager), Is.Empty);
-        Assert.That(restarted.Abandoned(State, other), Is.Empty);
-        Assert.That(restarted.Abandoned(State, Manager).Single().Id, Is.EqualTo(job.Id));
+        Assert.That(Context.OneOffs.OrphanedJobs(State, Manager), Is.Empty);
+        Assert.That(restarted.OrphanedJobs(State, other), Is.Empty);
+        Assert.That(restarted.OrphanedJobs(State, Manager).Single().Id, Is.EqualTo(job.Id));
         _shop.Cluster.Plane.ChangeNode("a", node => node with { Status = node.Status with { State = NodeState.Down } });
-        Assert.That(restarted.Abandoned(State, other).Single().Id, Is.EqualTo(job.Id));
+        Assert.That(restarted.OrphanedJobs(State, other).Single().Id, Is.EqualTo(job.Id));
     }
 
     private Task<string> CreateAsync(string flags) => _shop.SucceedAsync($"service create -d --no-resolve-image --name shop_app {flags}");

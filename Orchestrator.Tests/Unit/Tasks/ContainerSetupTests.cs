@@ -95,7 +95,7 @@ internal sealed class ContainerSetupTests
         {
             Secrets = [Variable("a", "A"), Variable("b", "") with { Target = "b" }], Configs = [Variable("c", "URL")],
         };
-        Assert.Throws<RuntimeException>(() => files.SecretsOf(spec, new TemplateContext()));
+        Assert.Throws<RuntimeException>(() => files.ValuesToRedact(spec, new TemplateContext()));
         files.Apply(new TaskFileSet
         {
             Put =
@@ -105,7 +105,7 @@ internal sealed class ContainerSetupTests
                 new() { Id = new FileId("c"), Data = "db://{{secret \"b\"}}@host"u8.ToArray(), IsTemplate = true },
             ],
         });
-        Assert.That(OutputRedaction.Redact(line, files.SecretsOf(spec, new TemplateContext())), Is.EqualTo(expected));
+        Assert.That(OutputRedaction.Redact(line, files.ValuesToRedact(spec, new TemplateContext())), Is.EqualTo(expected));
     }
 
     private static FileReference Variable(string id, string name) => new() { Id = new FileId(id), Name = id, Target = $"swarmnet.env:{name}" };

@@ -152,6 +152,6 @@ internal sealed class InPlaceRestartTests
     private static void RestartDaemon(TaskStory story)
     {
         var saved = RecordSerializer.Deserialize<TaskRecord>(RecordSerializer.Serialize(story.View.Task));
-        story.View = TaskProgress.NewView(saved.AfterRestart(), [story.Container!], isFresh: true);
+        story.View = TaskProgress.Initial(saved.AfterRestart(), [story.Container!], isFresh: true);
     }
 }

@@ -16,7 +16,7 @@ internal sealed class InterruptionTests
         await using var rig = await RunningAsync();
         rig.IsHostStopping = isStopping;
         rig.Runtime.Exit(First, 0);
-        rig.Runners.Find(First)!.Hint();
+        rig.Runners.Find(First)!.RequestInspection();
         await rig.UntilAsync(1, expected);
     }
 

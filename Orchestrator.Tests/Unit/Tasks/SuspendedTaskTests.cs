@@ -35,7 +35,7 @@ internal sealed class SuspendedTaskTests
             overlaps = !restic.Task.IsCompleted;
             return container;
         };
-        var backup = rig.Runners.StoppedReads.RunAsync("data", SaveAsync, CancellationToken.None);
+        var backup = rig.Runners.VolumeReads.RunAsync("data", SaveAsync, CancellationToken.None);
 
         await rig.UntilAsync("the backup is cancelled", () => life.IsCancellationRequested, step: 1);
         restic.SetResult();
@@ -43,7 +43,7 @@ internal sealed class SuspendedTaskTests
         await rig.UntilAsync("it serves", () => rig.StatusOf(1)!.IsServing);
         Assert.That(overlaps, Is.False);
         Assert.That(
-            () => rig.Runners.StoppedReads.RunAsync("data", SaveAsync, CancellationToken.None),
+            () => rig.Runners.VolumeReads.RunAsync("data", SaveAsync, CancellationToken.None),
             Throws.TypeOf<IOException>());
 
         Task SaveAsync(CancellationToken ct)

@@ -205,7 +205,7 @@ public sealed class TreeSyncTests
     {
         using var root = TreeCalls.OpenRoot(Target);
         using var index = new BinaryWriter(new MemoryStream());
-        TreeSender.Describe(root, index, TimeProvider.System, _ => { });
+        TreeSender.WriteIndex(root, index, TimeProvider.System, _ => { });
         _index = ((MemoryStream)index.BaseStream).ToArray();
     }
 

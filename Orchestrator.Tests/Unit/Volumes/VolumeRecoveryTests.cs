@@ -64,14 +64,14 @@ public sealed class VolumeRecoveryTests
         StoreIdentities("b");
         var newest = Current;
         Restore(_backup);
-        _cluster.Plane.Apply([.. BackupScheduler.AfterRestore(State, _cluster.Plane.Now, "restored")]);
+        _cluster.Plane.Apply([.. BackupScheduler.AfterClusterRestore(State, _cluster.Plane.Now, "restored")]);
         _cluster.Plane.ChangeNode("b", PendingReports.MarkUnreported);
         _cluster.Set(NodeState.Down, "b");
 
         _cluster.Scale(_db, 1);
         Assert.That(_cluster.Plane.Wanted(_db).Single().Status.Error, Does.Contain("a newer copy of volume data may be on node b"));
         Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.Contain("may be on node b"));
-        Assert.That(new MoveGroup(State, [Current], default).Obstacle(), Does.Contain("may be on node b"));
+        Assert.That(new MoveGroup(State, [Current], default).SourceProblem(), Does.Contain("may be on node b"));
 
         Connect("b");
         AssertRunsOn(newest);
@@ -81,7 +81,7 @@ public sealed class VolumeRecoveryTests
     public void A_copy_from_another_restore_becomes_current_only_on_an_earlier_node([Values] bool wasNode)
     {
         var original = Current;
-        _cluster.Plane.Apply([.. BackupScheduler.AfterRestore(State, _cluster.Plane.Now, "rehearsal")]);
+        _cluster.Plane.Apply([.. BackupScheduler.AfterClusterRestore(State, _cluster.Plane.Now, "rehearsal")]);
         SwitchTo("b");
         StoreIdentities("b");
         var newest = Current;

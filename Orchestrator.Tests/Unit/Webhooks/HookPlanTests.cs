@@ -345,8 +345,8 @@ public sealed class HookPlanTests
             var response = answer(place);
             if (send.Reason != HookReason.Probe || response.IsAccepted)
                 sent.Add(place);
-            probing = probing.After(send, response, now);
-            progress = plan.After(progress, send, response, now, random: 0);
+            probing = probing.AfterAttempt(send, response, now);
+            progress = plan.AfterAttempt(progress, send, response, now, random: 0);
         }
     }
 }

@@ -9,7 +9,7 @@ internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
     /// <summary>For a crash loop whose output differs each time. The failure that ends the wait is exempt.</summary>
     private const int MaxReportsPerService = 3;
 
-    private readonly HashSet<TaskFailureDto> _read = [];
+    private readonly HashSet<TaskFailureDto> _fetched = [];
     private readonly HashSet<string> _causes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
 
@@ -20,11 +20,11 @@ internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
         if (suspects.Count == 0)
             return;
         var failures = await run.Api.ListFailuresAsync(suspects.Select(service => service.State.Name), ct);
-        var unread = failures.Where(failure => !_read.Contains(failure)
+        var unseen = failures.Where(failure => !_fetched.Contains(failure)
             && (suspects[0].HasFailed || _counts.GetValueOrDefault(failure.Service) < MaxReportsPerService));
-        foreach (var report in await FailureReport.ReadAsync(run.Api, unread, ct))
+        foreach (var report in await FailureReport.ReadAsync(run.Api, unseen, ct))
         {
-            _read.Add(report.Failure);
+            _fetched.Add(report.Failure);
             if (!_causes.Add(CauseOf(report)))
                 continue;
             _counts[report.Failure.Service] = _counts.GetValueOrDefault(report.Failure.Service) + 1;

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Convergence;
 /// </summary>
 internal static class ProgressEvaluator
 {
-    private static readonly string[] Order =
+    private static readonly string[] Lifecycle =
     [
         "new", "allocated", "pending", "assigned", "accepted", "preparing", "ready", "starting", "running", "complete",
         "shutdown", "failed", "rejected",
@@ -18,7 +18,7 @@ internal static class ProgressEvaluator
     private static readonly int Complete = Rank("complete");
 
     /// <summary>The state's position in the task lifecycle; −1 for states that no longer count.</summary>
-    public static int Rank(string state) => Array.IndexOf(Order, state);
+    public static int Rank(string state) => Array.IndexOf(Lifecycle, state);
 
     public static ServiceProgress Evaluate(Observation service)
     {
@@ -33,7 +33,7 @@ internal static class ProgressEvaluator
             .ToLookup(tasks => OccupiesSlot(tasks[0]));
         var (current, vacant) = (slots[true].ToList(), slots[false]);
         var total = service.IsGlobal ? current.Count : service.Desired;
-        var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
+        var shown = current.Select((tasks, i) => Describe(SlotLabel(service, tasks[0], i, total), service, tasks)).ToList();
         if (!service.IsGlobal)
             AddEmptySlots(shown, vacant.Select(tasks => FailureSummary(null, tasks))
                 .Where(reason => reason.Length > 0).ToList(), total);
@@ -103,7 +103,7 @@ internal static class ProgressEvaluator
             shown.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(used) ?? ""));
     }
 
-    private static string Label(Observation service, ObservedTask task, int index, int total) => service.IsGlobal
+    private static string SlotLabel(Observation service, ObservedTask task, int index, int total) => service.IsGlobal
         ? service.Nodes.GetValueOrDefault(task.NodeId, task.NodeId.Length == 0 ? "no node yet" : task.NodeId)
         : $"{index + 1}/{Math.Max(total, index + 1)}";
 

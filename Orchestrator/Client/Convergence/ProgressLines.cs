@@ -12,7 +12,7 @@ internal sealed record LineStyle(bool Bars, bool Colour, int MaxSlots, int Width
 internal static class ProgressLines
 {
     private const int BarWidth = 40;
-    private const int MaxStuck = 5;
+    private const int MaxErrors = 5;
     private const string Green = "\e[32m";
     private const string Yellow = "\e[33m";
     private const string Reset = "\e[0m";
@@ -23,7 +23,7 @@ internal static class ProgressLines
         if (service.FirstRunAt is not null)
             return [verdict.Message];
         var isSummary = progress.Slots.Count > style.MaxSlots;
-        var slots = isSummary ? progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxStuck) : progress.Slots;
+        var slots = isSummary ? progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxErrors) : progress.Slots;
         var noun = service.IsJob ? "tasks completed" : "tasks";
         List<string> lines = [$"overall progress: {progress.Done} out of {progress.Total} {noun}"];
         if (service.UpdateState is "rollback_started")

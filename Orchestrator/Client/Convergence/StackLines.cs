@@ -11,7 +11,7 @@ internal sealed record ObservedService(Observation State, ServiceProgress Progre
 /// <summary>Renders a stack's progress as lines of text. Pure.</summary>
 internal static class StackLines
 {
-    private const int MaxStuck = 3;
+    private const int MaxTaskErrors = 3;
 
     public static IReadOnlyList<string> Render(IReadOnlyList<ObservedService> stack, LineStyle style)
     {
@@ -41,7 +41,7 @@ internal static class StackLines
                 _ when state.IsHeld || state.IsAnalyzed => $", {state.UpdateMessage}",
                 _ => "",
             });
-        foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxStuck))
+        foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxTaskErrors))
             yield return $"{state.Name} {ProgressLines.Line(slot, 0, style)}";
     }
 }

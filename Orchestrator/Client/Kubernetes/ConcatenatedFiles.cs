@@ -18,13 +18,13 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     public static List<YamlValue> Read(string text, ComposeFile file, ProblemList problems)
     {
         text = text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
-        var (joined, attempt) = (new ConcatenatedFiles(text, file, problems), new ProblemList());
-        if (TryRead(text, file, attempt) is not { } documents)
-            return YamlReader.ReadAll(joined.Split(), file, problems);
-        foreach (var warning in attempt.All)
+        var (splitter, firstProblems) = (new ConcatenatedFiles(text, file, problems), new ProblemList());
+        if (TryRead(text, file, firstProblems) is not { } documents)
+            return YamlReader.ReadAll(splitter.Split(), file, problems);
+        foreach (var warning in firstProblems.All)
             problems.Warning(warning.Location, warning.Text);
         if (SeparatorInLastValue().Match(text) is { Success: true } dashes)
-            problems.Warning(joined.LocationOf(dashes.Index),
+            problems.Warning(splitter.LocationOf(dashes.Index),
                 "the --- at the end of this line is part of the value: if "
                 + "it separates two files, add a final newline to the first");
         return documents;
@@ -47,7 +47,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     {
         while (_start < text.Length)
         {
-            var body = _start + Preamble().Match(text, _start).Length;
+            var body = _start + LeadingTrivia().Match(text, _start).Length;
             var end = text.AsSpan(body) is ['{', not '{', ..] ? EndOfFlow(body) : EndOfBlock(body);
             var part = text[_start..end];
             if (AttachedSeparator().Match(part) is { Success: true } dashes)
@@ -65,7 +65,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     private int EndOfFlow(int body)
     {
         var depth = 0;
-        for (var token = FlowToken().Match(text, body); token.Success; token = token.NextMatch())
+        for (var token = BraceOrLiteral().Match(text, body); token.Success; token = token.NextMatch())
         {
             if (token.Value == "{")
                 depth++;
@@ -116,13 +116,13 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     private SourceLocation LocationOf(int offset) => new(file, _line + text.AsSpan(_start..offset).Count('\n'));
 
     [GeneratedRegex(@"\G(?>\s+|#.*|---(?=\s))*")]
-    private static partial Regex Preamble();
+    private static partial Regex LeadingTrivia();
 
     [GeneratedRegex(@"\G\w*")]
     private static partial Regex FirstKey();
 
     [GeneratedRegex("""[{}]|"(?>[^"\\\n]+|\\.)*"?|(?<=[\s\[{,])'[^'\n]*'?|(?<=\s)#.*""")]
-    private static partial Regex FlowToken();
+    private static partial Regex BraceOrLiteral();
 
     /// <summary>
     /// Where an object may start. By line of the pattern: a separator or identifying top-level key; <c>apiVersion</c>,

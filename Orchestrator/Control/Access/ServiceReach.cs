@@ -17,7 +17,7 @@ public static class ServiceReach
             ReferenceEqualityComparer.Instance);
 
     /// <summary>The host access permissions that a task needs because of its node, beyond those of its spec.</summary>
-    public static IEnumerable<HostNeed> NeedsOnNode(StateSnapshot state, ServiceTask task)
+    public static IEnumerable<HostNeed> HostAccessOnNode(StateSnapshot state, ServiceTask task)
     {
         if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
             yield break;
@@ -72,7 +72,7 @@ public static class ServiceReach
     }
 
     /// <returns>the first service, then all that <paramref name="next"/> leads to</returns>
-    public static List<Service> Closure(Service first, Func<Service, IEnumerable<Service>> next)
+    public static List<Service> TransitiveClosure(Service first, Func<Service, IEnumerable<Service>> next)
     {
         List<Service> found = [first];
         HashSet<ServiceId> seen = [first.Id];

@@ -23,7 +23,7 @@ public sealed class AutoscaleController : IController
     /// <summary>After a longer pause, or a jump of the clock, the windows lack data and restart.</summary>
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<string, Tracked> _tracked = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ScalingState> _tracked = new(StringComparer.Ordinal);
 
     public string Name => "autoscaler";
 
@@ -36,13 +36,13 @@ public sealed class AutoscaleController : IController
     public Func<Service, QueryResult> Query { get; init; } = static _ => QueryResult.Failed("queries are not run");
 
     /// <summary>The replicas that the forecast requires now, or 0. Called only with <c>predict=true</c>.</summary>
-    public Func<ReconcileContext, Service, int> Floor { get; init; } = static (_, _) => 0;
+    public Func<ReconcileContext, Service, int> ForecastMinimum { get; init; } = static (_, _) => 0;
 
     /// <summary>The forecast's numbers for a decision's message. Called only with <c>predict=true</c>.</summary>
     public Func<ReconcileContext, Service, string> ForecastText { get; init; } = static (_, _) => "no forecast";
 
     /// <summary>Scale from zero: records that a node's proxy needs a task. Used only with <c>min=0</c>.</summary>
-    public void Request(string key) => _tracked.GetValueOrDefault(key)?.Idle.Request();
+    public void Request(string key) => _tracked.GetValueOrDefault(key)?.Idle.Activate();
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
@@ -65,7 +65,7 @@ public sealed class AutoscaleController : IController
             return new(record is null ? [] : [Transaction.Of([.. conditions, Change.Delete(record)])], null);
         }
         var (stored, current) = (record?.Replicas ?? (int)service.Spec.Mode.Replicas, (int)state.ReplicasOf(service));
-        var tracked = Track(service, policy, record, now);
+        var tracked = StateOf(service, policy, record, now);
         // The two differ if the stored count is outside the policy's range. That correction is recorded first.
         var decision = stored == current
             ? Evaluate(context, service, policy, tracked, current)
@@ -80,20 +80,20 @@ public sealed class AutoscaleController : IController
         var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
         if (decision is { Cause: ScalingCause.Request, To: > 0 } && state.AwaitsVerification(service))
             message = "scaled from 0 to 1: an update is verified with one task";
-        return new([Write(state, service, record, decision with { Message = message })], now + Interval);
+        return new([TransactionFor(state, service, record, decision with { Message = message })], now + Interval);
     }
 
     private ScalingDecision Evaluate(
-        ReconcileContext context, Service service, AutoscalePolicy policy, Tracked tracked, int current)
+        ReconcileContext context, Service service, AutoscalePolicy policy, ScalingState tracked, int current)
     {
         var (state, now) = (context.State, context.Now);
         var query = policy.HasQuery ? Query(service) : QueryResult.Failed("");
         var readings = ServiceReadings.Of(state, service, context.Usage, query, now);
         var decision = tracked.Scaler.Decide(new(now, current, readings)
         {
-            Floor = policy.Predicts ? Floor(context, service) : 0,
+            Floor = policy.Predicts ? ForecastMinimum(context, service) : 0,
             IsUpdating = service.UpdateStatus is { IsInProgress: true },
-            Zero = policy.Min > 0 ? ZeroDemand.None : tracked.Idle.Next(state, service, context.Usage, now),
+            Traffic = policy.Min > 0 ? TrafficDemand.None : tracked.Idle.Next(state, service, context.Usage, now),
         });
         if (decision.To > 0 && decision.To < current && HasJustScaledDown(context, service))
             return decision with { To = current, Limit = ScalingLimit.Stabilization };
@@ -108,18 +108,18 @@ public sealed class AutoscaleController : IController
         context.State.AutoscalerOf(service.Id)?.Decisions.LastOrDefault(past => past.To < past.From) is { } last
         && (context.Now - last.At).Duration() < SettlingReports * context.Usage.Period;
 
-    private Tracked Track(Service service, AutoscalePolicy policy, AutoscaleRecord? record, DateTimeOffset now)
+    private ScalingState StateOf(Service service, AutoscalePolicy policy, AutoscaleRecord? record, DateTimeOffset now)
     {
         var text = AutoscaleOptions.Policy.TextIn(service.Spec)!;
         if (!_tracked.TryGetValue(service.Key, out var tracked) || tracked.Policy != text
-            || now < tracked.At || now - tracked.At > MaxPause)
+            || now < tracked.EvaluatedAt || now - tracked.EvaluatedAt > MaxPause)
         {
             _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ObstacleSince = now };
             // Another leader's clock may have been ahead.
             foreach (var decision in (record?.Decisions ?? []).Where(decision => decision.At <= now))
                 tracked.Scaler.Replay(decision);
         }
-        tracked.At = now;
+        tracked.EvaluatedAt = now;
         return tracked;
     }
 
@@ -132,7 +132,7 @@ public sealed class AutoscaleController : IController
         return limit + string.Concat(decision.Metrics.Select(metric => metric.Problem));
     }
 
-    private static Transaction Write(
+    private static Transaction TransactionFor(
         StateSnapshot state, Service service, AutoscaleRecord? old, ScalingDecision decision)
     {
         var earlier = (old?.Decisions ?? []).Where(past => past.From != past.To);
@@ -154,7 +154,7 @@ public sealed class AutoscaleController : IController
         return new Transaction { Changes = [.. changes], At = decision.At };
     }
 
-    private sealed class Tracked(string policy, Autoscaler scaler)
+    private sealed class ScalingState(string policy, Autoscaler scaler)
     {
         public string Policy => policy;
 
@@ -162,7 +162,7 @@ public sealed class AutoscaleController : IController
 
         public IdleTimer Idle { get; } = new();
 
-        public DateTimeOffset At { get; set; }
+        public DateTimeOffset EvaluatedAt { get; set; }
 
         public string Obstacle { get; set; } = "";
 

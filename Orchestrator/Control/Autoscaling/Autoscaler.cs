@@ -13,11 +13,11 @@ public sealed record ScalingInput(DateTimeOffset Now, int Current, ImmutableArra
     public bool IsUpdating { get; init; }
 
     /// <summary>Only read with a minimum of 0.</summary>
-    public ZeroDemand Zero { get; init; }
+    public TrafficDemand Traffic { get; init; }
 }
 
 /// <summary>Whether the request traffic allows a service with a minimum of 0 to scale to zero.</summary>
-public enum ZeroDemand
+public enum TrafficDemand
 {
     /// <summary>A service at zero stays there, and any other keeps at least one task.</summary>
     None,
@@ -72,7 +72,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         var (cause, desired) = input switch
         {
             { Floor: > 0 } => (ScalingCause.Forecast, input.Floor),
-            { Zero: ZeroDemand.Wanted } => (ScalingCause.Request, 1),
+            { Traffic: TrafficDemand.Wanted } => (ScalingCause.Request, 1),
             _ => (ScalingCause.Idle, 0),
         };
         var (allowed, limit) = policy.Up.Select == RateSelection.Disabled
@@ -100,7 +100,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         };
         var stable = Stabilize(input, measured, lacksData);
         var mayScaleToZero = policy.Min == 0 && policy.Down.Select != RateSelection.Disabled;
-        var isIdle = input is { Zero: ZeroDemand.Idle, Floor: 0, IsUpdating: false } && measured <= 1;
+        var isIdle = input is { Traffic: TrafficDemand.Idle, Floor: 0, IsUpdating: false } && measured <= 1;
         if (mayScaleToZero && isIdle && !lacksData)
             return decision with { To = 0, Desired = 0, Cause = ScalingCause.Idle };
         return ApplyLimits(decision with { To = decision.Desired }, input, stable, lacksData);

@@ -28,10 +28,10 @@ public sealed class IdleTimer
     private ulong _revision;
 
     /// <summary>A node's proxy needs a task for an HTTP request: see <see cref="ActivationRequest"/>.</summary>
-    public void Request() => _isRequested = true;
+    public void Activate() => _isRequested = true;
 
     /// <summary>While the service has replicas, call it at least once for each period of the usage reports.</summary>
-    public ZeroDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
+    public TrafficDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
     {
         var isContinuous = now >= _checkedAt && now - _checkedAt <= MaxGap && service.Revision == _revision;
         if (_isRequested)
@@ -42,9 +42,9 @@ public sealed class IdleTimer
         if (isActivated || state.AwaitsVerification(service) || !ActivationOptions.ScalesToZero(service.Spec))
         {
             _idleSince = null;
-            return ZeroDemand.Wanted;
+            return TrafficDemand.Wanted;
         }
-        if (!IsQuiet(state, service, usage, now))
+        if (!IsIdleNow(state, service, usage, now))
             _idleSince = null;
         else if (!isContinuous || _idleSince is null)
             _idleSince = now;
@@ -52,16 +52,16 @@ public sealed class IdleTimer
         var isIdle = now - _idleSince is { } idle
             && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
         if (!isIdle && state.ReplicasOf(service) > 0)
-            return ZeroDemand.None; // neither scale to zero nor activate
+            return TrafficDemand.None; // neither scale to zero nor activate
         // A proxy of version 0.2 or earlier would not queue the requests for a service without tasks.
-        return HasOlderProxy(state) ? ZeroDemand.Wanted : ZeroDemand.Idle;
+        return HasOlderProxy(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
     }
 
     private static bool HasOlderProxy(StateSnapshot state) => OlderProxies.GetValue(
         state.Nodes, static nodes => new(nodes.Values.Any(ActivationOptions.CannotHold))).Value;
 
     /// <summary>A service that fails to start is not idle: at zero, it would look healthy.</summary>
-    private static bool IsQuiet(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now) =>
+    private static bool IsIdleNow(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now) =>
         usage.RequestsOf(service.Id) is { IsComplete: true, InFlight: 0, PerSecond: 0 }
         && (now - usage.At).Duration() <= MaxGap + usage.Period
         && service.UpdateStatus is not ({ IsInProgress: true } or { IsPaused: true })

@@ -35,7 +35,7 @@ public static class BackupScheduler
     /// discard newer data. Restarts the schedules, because an immediate backup of outdated data would be the newest.
     /// </summary>
     /// <param name="identity">random, for the restored cluster's snapshots</param>
-    public static IEnumerable<Change> AfterRestore(StateSnapshot state, DateTimeOffset now, string identity) =>
+    public static IEnumerable<Change> AfterClusterRestore(StateSnapshot state, DateTimeOffset now, string identity) =>
     [
         Change.Update(state.Cluster! with
         {
@@ -71,12 +71,12 @@ public static class BackupScheduler
     {
         var (ns, volume) = (runs[0].Namespace, runs[0].Volume);
         var hasPolicy = catalog.PolicyOf(ns, volume) is not null;
-        var isCovered = hasPolicy && (volume.Length == 0 || BackupPolicy.IsTemplate(volume)
+        var isScheduled = hasPolicy && (volume.Length == 0 || BackupPolicy.IsTemplate(volume)
             || BackupCatalog.ActiveCopies(state, ns, volume).Length > 0);
         // The last backup outlives the volume, so that the next backup notices a new volume of that name.
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
-        return runs.Where(run => run.IsFinished).Reverse().Where((run, newer) => run != lastBackup
-            && (newer >= KeptRuns || (!isCovered && now - run.PhaseStartedAt > OrphanLifetime)));
+        return runs.Where(run => run.IsFinished).Reverse().Where((run, newerRuns) => run != lastBackup
+            && (newerRuns >= KeptRuns || (!isScheduled && now - run.PhaseStartedAt > OrphanLifetime)));
     }
 }

@@ -38,13 +38,13 @@ public static class CommandTargets
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
-        var group = ServiceReach.Closure(
+        var group = ServiceReach.TransitiveClosure(
             service, linked => ServiceReach.Sources(state, linked).Concat(ServiceReach.Sharers(state, linked)));
         var specs = group.SelectMany(linked => ServiceReach.SpecsInUse(state, linked)).ToArray();
         return specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null))
             .Concat(group.SelectMany(linked => state.TasksOf(linked.Id).Values)
                 .Where(other => !other.Status.State.IsTerminal())
-                .SelectMany(other => ServiceReach.NeedsOnNode(state, other)))
+                .SelectMany(other => ServiceReach.HostAccessOnNode(state, other)))
             .Select(need => need.Kind).Concat(specs.Select(spec => state.AccountOf(spec)?.Id).OfType<string>());
     }
 }

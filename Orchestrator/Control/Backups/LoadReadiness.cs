@@ -26,7 +26,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     {
         if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
-            var hasCheck = HasCheck(state.SpecOf(ready)) || run.CopiesFiles; // existing files need no initialization
+            var hasCheck = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles; // existing files need no initialization
             if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
                 return null;
             return $"task {state.NameOf(ready)} " + (hasCheck
@@ -42,9 +42,9 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     /// <returns>why the restore fails; null if it may continue to wait</returns>
     public string? Failure()
     {
-        if (RunTransitions.ProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
+        if (RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
             return problem;
-        if (CrashLoop() is { } crash)
+        if (CrashLoopError() is { } crash)
             return crash;
         var siblings = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
         var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
@@ -71,7 +71,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
                 && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
             .MaxBy(task => task.Meta.CreatedAt);
 
-    private string? CrashLoop()
+    private string? CrashLoopError()
     {
         if (WriterOf(state, copy) is not { } writer)
             return null;
@@ -83,6 +83,6 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
             + (run.CopiesFiles ? $". {EmptyCopyAdvice(copy)}" : "");
     }
 
-    private static bool HasCheck(ServiceSpec spec) =>
+    private static bool HasHealthCheck(ServiceSpec spec) =>
         spec.Template.Container.Health is { Test: [not "NONE", ..] } || ProbeOptions.DelaysReadiness(spec.Labels);
 }

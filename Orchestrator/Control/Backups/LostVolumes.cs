@@ -48,7 +48,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         if (copy is { IsPerNode: true, Slots.IsEmpty: true })
             return "each node has its own copy";
         var policy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName);
-        if (ReplicaVolumes.IsReplica(state, copy))
+        if (ReplicaVolumes.MayBeReplica(state, copy))
         {
             var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
             return policy is null || copy.IsPerNode || ReplicaVolumes.IsReplicated(state, copy)

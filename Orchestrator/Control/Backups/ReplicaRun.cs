@@ -132,9 +132,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     private Candidate RestoreTarget()
     {
-        var probed = Running.Select(replica => state.Service(replica.Task.ServiceId)).OfType<Service>()
+        var serviceWithProbe = Running.Select(replica => state.Service(replica.Task.ServiceId)).OfType<Service>()
             .FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
-        if (probed is null)
+        if (serviceWithProbe is null)
         {
             var pattern = _replica.Volume.Length > 0 ? _replica.Volume : run.Volume;
             return Ready.FirstOrDefault(replica => SlotTemplates.Matches(pattern, replica.Copy.DisplayName))
@@ -142,7 +142,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         }
         return Array.Find(Running, replica => replica.IsPrimary) ?? throw StorageException.Conflict(
             "a dump is restored through the primary, but no task passes the role probe: see "
-            + $"swarmnet service ps {probed.Spec.Name}{Namespaces.Flag(run.Namespace)}");
+            + $"swarmnet service ps {serviceWithProbe.Spec.Name}{Namespaces.Flag(run.Namespace)}");
     }
 
     private sealed record Candidate(Volume Copy, ServiceTask Task, bool IsPrimary);

@@ -13,7 +13,7 @@ internal static class ReplicaVolumes
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
     /// <summary>Also true if other tasks of its service merely have their own volumes: they may be shards.</summary>
-    public static bool IsReplica(StateSnapshot state, Volume copy) =>
+    public static bool MayBeReplica(StateSnapshot state, Volume copy) =>
         IsReplicated(state, copy) || PeersOf(state, copy).Any();
 
     /// <summary>Advice for a lost replica. If it was the last one, an empty start would lose all the data.</summary>
@@ -27,9 +27,9 @@ internal static class ReplicaVolumes
         var catalog = new BackupCatalog(state);
         if (catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not { } policy)
             return text;
-        var saved = BackupCatalog.Arguments(copy.Namespace, catalog.BackupNameOf(copy.Namespace, copy.DisplayName));
-        var first = policy.Settings.Command.IsEmpty ? "" : $"stop the clients, run {reset}, and then ";
-        return $"{text}; otherwise restore the backup: {first}swarmnet volume restore {saved}";
+        var backupName = BackupCatalog.Arguments(copy.Namespace, catalog.BackupNameOf(copy.Namespace, copy.DisplayName));
+        var preparation = policy.Settings.Command.IsEmpty ? "" : $"stop the clients, run {reset}, and then ";
+        return $"{text}; otherwise restore the backup: {preparation}swarmnet volume restore {backupName}";
     }
 
     private static IEnumerable<Volume> PeersOf(StateSnapshot state, Volume copy)

@@ -6,11 +6,11 @@ namespace Orchestrator.Control.Backups;
 /// <summary>A restic repository in use. <c>Target</c> is its location, plus the node for a local folder.</summary>
 /// <param name="Policy">the policy of its newest backup</param>
 /// <param name="Backups">the last successful one of each volume, newest first</param>
-/// <param name="Last">null if it was never checked</param>
-public sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? Last)
+/// <param name="LastCheck">null if it was never checked</param>
+public sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? LastCheck)
 {
     /// <summary>Selects the part of the data to read next. A failed check is repeated on the same part.</summary>
-    public int NextRound => Last is null ? 0 : Last.Round + (Last.Error.Length == 0 ? 1 : 0);
+    public int NextRound => LastCheck is null ? 0 : LastCheck.Round + (LastCheck.Error.Length == 0 ? 1 : 0);
 }
 
 /// <summary>Decides in which repository to run <c>restic check</c>, and which part of its data to read. Pure.</summary>
@@ -52,7 +52,7 @@ public static class RepositoryChecks
             && state.Node(repository.Backups[0].NodeId ?? leader) is { IsReady: true } node
             && node.Description.Abilities.HasFlag(AgentAbilities.SafeRestores));
 
-        bool IsDue(UsedRepository repository) => repository.Last is not { } last
+        bool IsDue(UsedRepository repository) => repository.LastCheck is not { } last
             || (now - last.At).Duration() >= Interval
             || repository.Backups.Any(run => run.PhaseStartedAt > last.At && run.PhaseStartedAt <= now
                 && (run.IsManual || last.Error.Length > 0));

@@ -17,7 +17,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     /// <summary>False if the caller also restores the other volumes of the tasks.</summary>
     public bool WarnsAboutSiblings { get; init; } = true;
 
-    private bool IsAlone => run.IsAlone || run.Source != run.Volume;
+    private bool SkipsPartners => run.IsAlone || run.Source != run.Volume;
 
     private BackupOwners Owners => history.Owners;
 
@@ -37,7 +37,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
             throw StorageException.Conflict(
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
-        var others = IsAlone ? [] : PartnersToRestore(snapshot);
+        var others = SkipsPartners ? [] : PartnersToRestore(snapshot);
         var first = run with
         {
             Snapshot = snapshot.Id,
@@ -63,12 +63,12 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (SnapshotNames.HasUnlistedPartners(snapshot))
             throw PartnerError(snapshot, "the node cannot list all of them: upgrade it");
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
-        var orphaned = partners.Where(name => LacksLink(name) && history.Match(snapshot, name) is not null);
-        return [.. _siblings.Connected(run.Volume, partners.Contains).Union(orphaned)];
+        var orphaned = partners.Where(name => IsOrphaned(name) && history.Match(snapshot, name) is not null);
+        return [.. _siblings.Transitive(run.Volume, partners.Contains).Union(orphaned)];
     }
 
     /// <summary>Only the snapshots link the two volumes, because their service and one of them are gone.</summary>
-    private bool LacksLink(string partner)
+    private bool IsOrphaned(string partner)
     {
         string[] both = [run.Volume, partner];
         return !both.SelectMany(_siblings.ServicesOf).Any()
@@ -94,7 +94,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private void RequireUnambiguous(ResticSnapshot chosen)
     {
         var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
-        if (LaterSuspect(chosen) is { } suspect)
+        if (LaterFlawedSnapshot(chosen) is { } suspect)
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
                 + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
                 + $"or {good}");
@@ -111,7 +111,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     }
 
     /// <summary>A later snapshot that was taken after a volume was replaced or emptied, perhaps on purpose.</summary>
-    private ResticSnapshot? LaterSuspect(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+    private ResticSnapshot? LaterFlawedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .SkipWhile(s => s.Id != chosen.Id).Skip(1)
         .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsSuspect(run.Source, s));
 
@@ -180,7 +180,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (Owners.RankOf(snapshot) == 0 && SnapshotNames.OwnerOf(snapshot) is { } other)
             yield return $"snapshot {snapshot.Id[..8]} was taken by another cluster, {other}";
         var nodeIds = BackupCatalog.ActiveCopies(state, run.Namespace, run.Source).Select(copy => copy.NodeId);
-        var unreported = new PendingReports(state, default).Unreported.ExceptBy(nodeIds, node => node.Id).ToList();
+        var unreported = new PendingReports(state, default).UnreportedNodes.ExceptBy(nodeIds, node => node.Id).ToList();
         if (unreported.Count > 0 && run.Source == run.Volume)
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
@@ -205,7 +205,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         foreach (var copy in elsewhere)
             yield return $"the same tasks mount volume {copy.DisplayName} on node {copy.Hostname}, and will wait until "
                 + "both volumes are on one node: restore or move that one too";
-        foreach (var partner in IsAlone ? [] : SnapshotNames.PartnersOf(snapshot).Except(restored))
+        foreach (var partner in SkipsPartners ? [] : SnapshotNames.PartnersOf(snapshot).Except(restored))
             yield return $"volume {partner} was saved in the same stop, but no service mounts both volumes now"
                 + (history.Match(snapshot, partner) is { } match ? $": its matching snapshot is {match.Id[..8]}" : "");
     }

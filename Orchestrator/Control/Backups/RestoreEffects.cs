@@ -14,17 +14,17 @@ public static class RestoreEffects
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
         run.IsAlone || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
-            : [.. new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true)];
+            : [.. new VolumeSiblings(state, run.Namespace).Transitive(run.Volume, _ => true)];
 
     /// <summary>The warnings are in the response, because a client may not wait for the run.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run) =>
         SiblingsOf(state, run) is { Length: > 0 } siblings
-            ? HazardsOf(state, run).Prepend(
+            ? RisksOf(state, run).Prepend(
                 $"if they were saved in the same stop, these volumes are restored too: {string.Join(", ", siblings)}")
-            : HazardsOf(state, run);
+            : RisksOf(state, run);
 
     /// <summary>One warning for each independent risk to data or availability.</summary>
-    public static IEnumerable<string> HazardsOf(StateSnapshot state, BackupRun run)
+    public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
         if (run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
             yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
@@ -33,7 +33,7 @@ public static class RestoreEffects
         if (run.Replica is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
             yield break;
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
-        if (copies is [var replica] && ReplicaVolumes.IsReplica(state, replica))
+        if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
         var dropsFiles = run is { LoadsNewCopy: true, CopiesFiles: false, UsesScratchService: false };

@@ -55,7 +55,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         if (state.Format < Formats.DataSafety)
             return run;
-        var siblings = new VolumeSiblings(state, ns).Connected(name, _ => true);
+        var siblings = new VolumeSiblings(state, ns).Transitive(name, _ => true);
         return run with { IsAlone = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
     }
 
@@ -92,15 +92,15 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     private BackupRun? IntoReplicas(BackupRun run)
     {
         var template = _catalog.BackupNameOf(ns, name);
-        var namesReplica = template != name;
+        var isOneReplica = template != name;
         var hasCommand = !run.Settings.Command.IsEmpty;
         // One replica with a source but no command is an ordinary restore of that volume.
-        if (!BackupPolicy.IsTemplate(template) || (namesReplica && options is { HasSource: true, HasCommand: false }))
+        if (!BackupPolicy.IsTemplate(template) || (isOneReplica && options is { HasSource: true, HasCommand: false }))
             return null;
-        var namesDump = hasCommand && (options.HasSource || options.HasRepository);
-        if (!namesDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
+        var isExplicitDump = hasCommand && (options.HasSource || options.HasRepository);
+        if (!isExplicitDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
             throw StorageException.Invalid(VolumeRefusals.TemplateProblem(state, ns, template));
-        if (namesReplica && !options.HasCommand)
+        if (isOneReplica && !options.HasCommand)
             throw WholeServiceRefusal(template);
         if (!hasCommand)
             throw StorageException.Invalid(
@@ -112,13 +112,13 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         run = run with
         {
             Volume = template, Source = options.HasSource ? run.Source : template,
-            Replica = new() { Volume = namesReplica ? name : "" },
+            Replica = new() { Volume = isOneReplica ? name : "" },
             NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
         };
         // Only validates: a replica must be available, be the named one, and have a task that can run the command.
         var assigned = new ReplicaRun(state, run).Assign();
         var copy = new ReplicaRun(state, assigned).RequireCopy();
-        if (namesReplica && copy.DisplayName != name)
+        if (isOneReplica && copy.DisplayName != name)
             throw WholeServiceRefusal(template);
         CommandTargets.Find(state, run, copy);
         return run;
@@ -160,7 +160,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             return false;
         if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
             return false; // the volume has driver options
-        return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.IsReplica(state, copy)
+        return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.MayBeReplica(state, copy)
             && DatabasePeers.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
     }
 

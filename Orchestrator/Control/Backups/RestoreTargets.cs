@@ -41,27 +41,27 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
             .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
         if (usable.Find(node => siblingNodes.Contains(node.Id)) is { } shared)
             return [shared];
-        var provenNodes = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
+        var succeededOn = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
         var ranked = usable.OrderBy(node => !node.IsSchedulable).ThenBy(node => planned?.Invoke(node.Id))
-            .ThenBy(node => !provenNodes.Contains(node.Id)) // prefer nodes where a backup or restore has succeeded
+            .ThenBy(node => !succeededOn.Contains(node.Id)) // prefer nodes where a backup or restore has succeeded
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxCandidates).ToList();
         // Nodes that cannot run the volume's tasks are returned only if none can. The filter is lazy.
-        return ranked.Exists(Accepts) ? ranked.Where(Accepts) : ranked;
+        return ranked.Exists(CanRunTasks) ? ranked.Where(CanRunTasks) : ranked;
 
-        bool Accepts(Node node) => RejectionBy(node) is null;
+        bool CanRunTasks(Node node) => RejectionBy(node) is null;
     }
 
     /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>
     public string? RejectionBy(Node node) =>
         BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] && copy.NodeId != node.Id
-            ? (_simulatedMove ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).RefusalBy(node)
+            ? (_simulatedMove ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).TargetProblem(node)
             : null;
 
     /// <returns>why the volume cannot be restored on the node; null if it can</returns>
     public string? ProblemOf(Node node)
     {
         var host = node.Description.Hostname;
-        if (RunTransitions.ProblemOf(node, host) is { } problem)
+        if (RunTransitions.NodeProblemOf(node, host) is { } problem)
             return problem;
         if (!node.IsReady)
             return $"node {host} is not ready";

@@ -29,7 +29,7 @@ public static class RunGroups
     /// Finds a volume that earlier backups of this group included, and that these runs lack. A restore takes the newest
     /// snapshot, so an incomplete backup would hide the complete ones.
     /// </summary>
-    public static string? MissingFrom(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
+    public static string? FindMissingVolume(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
         if (runs[0].IsRestore || SnapshotNames.KindOf(runs[0]) != SnapshotNames.Stop)
             return null;

@@ -26,15 +26,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>The node has started the tasks again before all snapshots of the backup were saved.</summary>
     public bool WasResumedEarly => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
         && Runs.Any(entry => entry.Snapshot.Length == 0)
-        && Runs.SelectMany(ActiveOf).Any(copy => copy.Hold is { IsBroken: true });
+        && Runs.SelectMany(ActiveCopies).Any(copy => copy.Hold is { IsBroken: true });
 
-    private Volume? LoadingCopy => Array.Find(ActiveOf(run), c => DumpLoads.IsLoading(c) && IsHeldBy(c, run));
+    private Volume? LoadingCopy => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsHeldBy(c, run));
 
     public static bool IsHeldBy(Volume copy, BackupRun run) =>
         copy.Hold is { Table: Table.BackupRuns } hold && hold.Operation == HoldOf(run).Operation;
 
     /// <returns>why the node cannot run restic; null if it can</returns>
-    public static string? ProblemOf(Node? node, string hostname) => node switch
+    public static string? NodeProblemOf(Node? node, string hostname) => node switch
     {
         null => $"node {hostname} was removed",
         { IsDown: true } => $"node {hostname} is down",
@@ -60,21 +60,21 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
         if (ConflictingHold(runs) is { } reason)
             return Wait(reason);
-        if (Array.Find(runs, entry => ActiveOf(entry).Length > 1) is { } several)
+        if (Array.Find(runs, entry => ActiveCopies(entry).Length > 1) is { } several)
             return Fail(MultipleCopiesError(several.Volume));
         // A volume's backup and a dump for the running task use the active copy's node. Other restores have their own.
         var node = run.NodeId;
         var restoresFiles = run.IsRestore && run.Settings.Command.IsEmpty;
         if (!run.IsCluster && !run.LoadsNewCopy && !restoresFiles)
         {
-            if (ActiveOf(run) is not [{ IsCreated: true } copy])
+            if (ActiveCopies(run) is not [{ IsCreated: true } copy])
                 return Fail($"volume {run.Volume} does not exist");
-            if (ProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
+            if (NodeProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
                 return Fail(problem);
             node = copy.NodeId;
         }
         foreach (var entry in runs)
-            VolumeHolds.Mark(_draft, ActiveOf(entry), HoldOf(entry));
+            VolumeHolds.Hold(_draft, ActiveCopies(entry), HoldOf(entry));
         // A restore has a group only once its snapshots are chosen.
         return run is { IsRestore: true, Group.Length: > 0 }
             ? BeginDownload(runs)
@@ -88,13 +88,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail(error);
         if (ConflictingHold(Runs) is { } reason)
             return Wait(reason);
-        Volume[] active = [.. Runs.SelectMany(ActiveOf)];
+        Volume[] active = [.. Runs.SelectMany(ActiveCopies)];
         if (active.Any(copy => copy.Hold is not { StopsTasks: true }))
             return BeginStop(active);
         if (run.IsRestore)
             return SwitchWhenStopped(active);
         return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
-            ? Regroup() ?? Enter(BackupPhase.Saving, Runs)
+            ? RequeueIfGrown() ?? Enter(BackupPhase.Saving, Runs)
             : [];
     }
 
@@ -109,9 +109,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
             return evictions;
         if (run.LoadsNewCopy)
-            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginLoad();
+            return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
         foreach (var entry in Runs)
-            VolumeSwitch.Complete(_draft, NewCopyOf(entry)!, ActiveOf(entry));
+            VolumeSwitch.Complete(_draft, NewCopyOf(entry)!, ActiveCopies(entry));
         return EndRestore(Runs);
     }
 
@@ -137,8 +137,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         // Two failures restart the backup instead of ending it: a replica's failed dump, and data that was emptied.
         if (run.Replica is not null && new ReplicaRun(state, run).Retry(result) is { } retry)
             return Enter(retry.Phase, [retry]);
-        if (result.IsEmptied && ActiveOf(run) is [var emptied] && IsHeldBy(emptied, run))
-            return RestartAsReplaced(emptied, result.Error);
+        if (result.IsEmptied && ActiveCopies(run) is [var emptied] && IsHeldBy(emptied, run))
+            return RestartWithNewLineage(emptied, result.Error);
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
         if (result.Note.Length > 0 && state.Format >= Formats.Version05)
             next = next with { Note = result.Note };
@@ -155,14 +155,14 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             BackupPhase.Saving when Runs.Length > 1 => [Change.Update(done)],
             BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
             BackupPhase.Restoring when run.CopiesFiles =>
-                CopyProblemOf(run) is { } problem ? Fail(problem) : BeginLoad(),
+                CopyProblemOf(run) is { } problem ? Fail(problem) : BeginDumpLoad(),
             BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
             BackupPhase.Importing => EndRestore([done]),
-            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Runs.Select(Pruned)),
+            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Runs.Select(WithRemoved)),
             _ => throw new UnreachableException(),
         };
 
-        BackupRun Pruned(BackupRun entry)
+        BackupRun WithRemoved(BackupRun entry)
         {
             var listed = listings.Where(item => item.Volume == entry.Volume).SelectMany(item => item.Result.Snapshots);
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
@@ -187,7 +187,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         Reason = entry.IsRestore ? "being restored" : "being backed up",
     };
 
-    private ImmutableArray<Change> RestartAsReplaced(Volume emptied, string error)
+    private ImmutableArray<Change> RestartWithNewLineage(Volume emptied, string error)
     {
         _draft.Put(emptied with { Origin = run.Id });
         // The other runs of a group are in progress, so a run in a group only repeats its step.
@@ -228,7 +228,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             state, _draft, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
         if (stop.Waiting is { } reason)
             return Wait(reason);
-        return Regroup() ??
+        return RequeueIfGrown() ??
         [
             .. Runs.Select(entry => Change.Update(entry with { StoppedAt = now, Waiting = "" })),
             .. _draft.Changes, .. stop.Changes,
@@ -237,11 +237,11 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     /// <summary>Queues the backups again if the tasks have gained a volume since the admission.</summary>
     /// <returns>null if the group is complete</returns>
-    private ImmutableArray<Change>? Regroup()
+    private ImmutableArray<Change>? RequeueIfGrown()
     {
         if (run.IsRestore || state.Format < Formats.DataSafety)
             return null;
-        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveOf(run)[0]);
+        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveCopies(run)[0]);
         return siblings.Except(Runs.Select(entry => entry.Volume)).Any()
             ? Release(
                 BackupPhase.Queued, Runs.Select(m => m with { Group = "", StoppedAt = null, Warning = "" }))
@@ -250,21 +250,21 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
     {
-        if (ActiveOf(run) is [var active] && RunGroups.MissingFrom(state, Runs, history) is { } missing)
+        if (ActiveCopies(run) is [var active] && RunGroups.FindMissingVolume(state, Runs, history) is { } missing)
             return Fail($"volume {missing} must be saved in the same stop, but is not on node {active.Hostname}: "
                 + "restore it, start its service, or remove its backup policy");
         var catalog = new BackupCatalog(state);
         List<BackupRun> prepared = [];
         List<string> warnings = [];
         foreach (var entry in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithLineage(history)])
-            prepared.Add(Prepare(entry, history, catalog, warnings));
+            prepared.Add(PrepareBackup(entry, history, catalog, warnings));
         return Enter(
             SnapshotNames.KindOf(run) == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
             prepared.Select(entry => entry.WithWarning(string.Join("; ", warnings.Distinct()))));
     }
 
     /// <summary>Sets the parent snapshot and the lineage of one volume's backup, and adds its warnings.</summary>
-    private BackupRun Prepare(
+    private BackupRun PrepareBackup(
         BackupRun entry, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
         var kind = SnapshotNames.KindOf(run);
@@ -274,10 +274,10 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
         var lineage = "";
-        Volume?[] copies = run.Replica is null ? [.. ActiveOf(entry)] : [new ReplicaRun(state, entry).Copy];
+        Volume?[] copies = run.Replica is null ? [.. ActiveCopies(entry)] : [new ReplicaRun(state, entry).Copy];
         if (copies is [{ } copy])
         {
-            lineage = entry.AcceptsData ? copy.Lineage : history.LineageOf(entry.Volume).Accepted(copy, repository);
+            lineage = entry.AcceptsData ? copy.Lineage : history.LineageOf(entry.Volume).AcceptedLineage(copy, repository);
             if (lineage != copy.Lineage)
                 warnings.Add(ReplacedWarning(entry));
             if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
@@ -326,9 +326,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         return Enter(runs[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
     }
 
-    private ImmutableArray<Change> BeginLoad()
+    private ImmutableArray<Change> BeginDumpLoad()
     {
-        var earlier = ActiveOf(run);
+        var earlier = ActiveCopies(run);
         if (earlier.Length > 1 || (earlier.Length == 0 && !run.UsesScratchService))
             return Fail(ReplacedError);
         var scratch = run.UsesScratchService ? ScratchServices.Create(state, run, now) : [];
@@ -341,7 +341,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private ImmutableArray<Change> EndRestore(BackupRun[] runs)
     {
         foreach (var entry in runs)
-            if (entry.Lineage.Length > 0 && ActiveOf(entry) is [var copy] && copy.NodeId == entry.NodeId)
+            if (entry.Lineage.Length > 0 && ActiveCopies(entry) is [var copy] && copy.NodeId == entry.NodeId)
                 _draft.Put(copy with { Origin = entry.Lineage });
         return Release(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
     }
@@ -365,15 +365,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return NewCopyOf(entry) is { } target && IsReachable(target)
                 ? null
                 : "the node with the restored copy is unavailable";
-        return ActiveOf(entry) is [var copy] && IsHeldBy(copy, entry) && copy.NodeId == entry.NodeId
-            ? ProblemOf(state.Node(copy.NodeId), copy.Hostname)
+        return ActiveCopies(entry) is [var copy] && IsHeldBy(copy, entry) && copy.NodeId == entry.NodeId
+            ? NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
             : "the volume was replaced during the backup";
     }
 
     private IReadOnlyList<Volume> CopiesOf(BackupRun entry) =>
         entry.IsCluster ? [] : _draft.CopiesOf(EngineNames.Of(entry.Namespace, entry.Volume));
 
-    private Volume[] ActiveOf(BackupRun entry) => [.. CopiesOf(entry).Where(copy => copy.IsActive)];
+    private Volume[] ActiveCopies(BackupRun entry) => [.. CopiesOf(entry).Where(copy => copy.IsActive)];
 
     private Volume? NewCopyOf(BackupRun entry) =>
         CopiesOf(entry).FirstOrDefault(copy => copy.IsIncomplete && IsHeldBy(copy, entry));

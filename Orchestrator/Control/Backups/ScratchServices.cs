@@ -21,7 +21,7 @@ internal static class ScratchServices
         if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
             return [];
         var (original, source) = (state.SpecOf(sourceTask), EngineNames.Of(run.Namespace, run.Source));
-        var replaced = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == source)
+        var sourceMounts = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == source)
             .Select(item => item.Mount.Source).ToHashSet();
         var spec = new ServiceSpec
         {
@@ -38,7 +38,7 @@ internal static class ScratchServices
 
         Mount Isolated(Mount mount)
         {
-            if (mount.Type == MountType.Volume && replaced.Contains(mount.Source))
+            if (mount.Type == MountType.Volume && sourceMounts.Contains(mount.Source))
                 return mount with { Source = run.Volume };
             if (mount.ReadOnly || mount.Source.Length == 0 || mount.IsScratch())
                 return mount;

@@ -19,7 +19,7 @@ internal sealed class SnapshotRetention(
         && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
 
     /// <summary>As <c>restic forget</c>: the newest snapshot of each of the last periods that have one.</summary>
-    private static IEnumerable<ResticSnapshot> Apply(BackupRetention rules, IReadOnlyList<ResticSnapshot> newestFirst)
+    private static IEnumerable<ResticSnapshot> Retain(BackupRetention rules, IReadOnlyList<ResticSnapshot> newestFirst)
     {
         return rules.KeepsAll ? newestFirst :
         [
@@ -53,13 +53,13 @@ internal sealed class SnapshotRetention(
         // Snapshots that a restore would pick by default are counted separately, so that others cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
         // A reset gives a volume a new data ID (lineage). Each later lineage may hold real data: keep its newest.
-        var undecided = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
+        var newerLineages = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
         // A backup of an emptied volume counts as data loss, unless an earlier snapshot has accepted the empty state.
-        var acceptance = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
+        var acceptedEmpty = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =
-            [.. Apply(rules, good), .. Apply(rules, all), .. undecided, .. acceptance, .. recent];
+            [.. Retain(rules, good), .. Retain(rules, all), .. newerLineages, .. acceptedEmpty, .. recent];
         return _kept[volume] = [.. snapshots.Select(item => item.Id)];
     }
 }

@@ -32,7 +32,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(15);
 
     /// <summary>Snapshots per <c>restic forget</c>. The next backup removes more.</summary>
-    private const int MaxForgotten = 500;
+    private const int MaxSnapshotsToForget = 500;
 
     private static readonly TimeSpan StoppedStallTimeout = TimeSpan.FromMinutes(2);
 
@@ -50,7 +50,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <exception cref="StorageException">the copy is no longer reserved for the run</exception>
     public Volume Copy => run.Replica is not null
         ? new ReplicaRun(state, run).RequireCopy()
-        : HeldCopy(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
+        : ReservedCopy(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
 
     private bool HasFailed => Result.Error.Length > 0;
 
@@ -98,7 +98,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         else if (!run.IsRestore && copy is not null)
             request = DataLossCheck.AddTo(request, _catalog, run, copy, state.Node(copy.NodeId));
         else if (operation == ResticOperation.CopyVolume)
-            request = request with { Source = VolumeReference.To(HeldCopy(item => item.IsActive)) };
+            request = request with { Source = VolumeReference.To(ReservedCopy(item => item.IsActive)) };
         else if (run.IsCluster)
             request = request with { Tags = [.. request.Tags, .. ImageTags()] };
         var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? UndoCall(copy!) : null;
@@ -131,7 +131,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return load with { Warning = load.Warning.Length > 0 ? $"{warning}; {load.Warning}" : warning };
     }
 
-    private Volume HeldCopy(Func<Volume, bool> matches) => state.Volumes
+    private Volume ReservedCopy(Func<Volume, bool> matches) => state.Volumes
         .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
         .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run) && matches(copy))
         ?? throw StorageException.Conflict("the volume was replaced meanwhile");
@@ -139,10 +139,10 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <summary>Sequential, because two concurrent initializations would damage a repository.</summary>
     private IEnumerable<StepCall> ListGroup(ResticOperation operation)
     {
-        foreach (var entry in _runs)
+        foreach (var member in _runs)
         {
-            var volume = run.IsRestore ? entry.Source : entry.Volume;
-            var call = new StepCall(entry.Settings.Repository, Request(operation, volume));
+            var volume = run.IsRestore ? member.Source : member.Volume;
+            var call = new StepCall(member.Settings.Repository, Request(operation, volume));
             yield return call;
             var result = call.Result;
             if (run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0
@@ -154,7 +154,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
                 result = older.Result with { Snapshots = [.. older.Result.Snapshots, .. result.Snapshots] };
             }
             _listings.Add(new(volume, call.Repository, result));
-            FailOn(result, entry);
+            FailOn(result, member);
         }
     }
 
@@ -180,52 +180,52 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     private IEnumerable<StepCall> Prune()
     {
-        if (!_runs.All(entry => BackupPlanner.MayPrune(state, entry)))
+        if (!_runs.All(member => BackupPlanner.MayPrune(state, member)))
             throw StorageException.Conflict("a restore is reading the repository");
         // Snapshots are listed only to apply a retention, or to detect that a volume has become empty.
-        if (_runs.Any(entry => !entry.Settings.Retention.KeepsAll || entry.BytesDone == 0))
+        if (_runs.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
             foreach (var call in ListGroup(ResticOperation.List).Concat(ListPartners()))
                 yield return call;
         var history = new SnapshotHistory(state, run.Namespace, _listings);
         var retention = new SnapshotRetention(history, volume =>
-            (Array.Find(_runs, entry => entry.Volume == volume)?.Settings
+            (Array.Find(_runs, member => member.Volume == volume)?.Settings
                 ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings)?.Retention, run.PhaseStartedAt);
-        foreach (var entry in _runs)
+        foreach (var member in _runs)
         {
-            var call = new StepCall(entry.Settings.Repository, PruneRequest(entry, retention));
+            var call = new StepCall(member.Settings.Repository, PruneRequest(member, retention));
             yield return call;
-            FailOn(call.Result, entry);
-            var removed = history.SnapshotsOf(entry.Volume).Where(item => call.Request.Forget.Contains(item.Id));
+            FailOn(call.Result, member);
+            var removed = history.SnapshotsOf(member.Volume).Where(item => call.Request.Forget.Contains(item.Id));
             Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
-            if (history.SnapshotsOf(entry.Volume).Any(
-                item => SnapshotNames.BelongsTo(item, entry) && history.LineageOf(entry.Volume).IsEmptied(item)))
-                Result = Result with { Warning = EmptiedWarning(entry) };
+            if (history.SnapshotsOf(member.Volume).Any(
+                item => SnapshotNames.BelongsTo(item, member) && history.LineageOf(member.Volume).IsEmptied(item)))
+                Result = Result with { Warning = EmptiedWarning(member) };
         }
     }
 
-    private static string EmptiedWarning(BackupRun entry) =>
-        $"volume {entry.Volume} has no files, so its earlier snapshots are kept. Restore one with --snapshot, or "
+    private static string EmptiedWarning(BackupRun member) =>
+        $"volume {member.Volume} has no files, so its earlier snapshots are kept. Restore one with --snapshot, or "
         + "accept the empty volume with swarmnet volume backup --accept "
-        + BackupCatalog.Arguments(entry.Namespace, entry.Volume);
+        + BackupCatalog.Arguments(member.Namespace, member.Volume);
 
-    private ResticStreamRequest PruneRequest(BackupRun entry, SnapshotRetention retention)
+    private ResticStreamRequest PruneRequest(BackupRun member, SnapshotRetention retention)
     {
         var request =
-            Request(ResticOperation.Prune, entry.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
+            Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
         // Never expire the new snapshot, which looks old if the node's clock is behind.
-        var expired = retention.Expired(entry.Volume).Where(item => !SnapshotNames.BelongsTo(item, entry));
+        var expired = retention.Expired(member.Volume).Where(item => !SnapshotNames.BelongsTo(item, member));
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
-            return request with { Forget = [.. expired.Take(MaxForgotten).Select(item => item.Id)] };
+            return request with { Forget = [.. expired.Take(MaxSnapshotsToForget).Select(item => item.Id)] };
         // Version 0.3 only has restic's own retention, which ignores groups, wiped volumes and the minimum age.
         if (expired.Any())
             Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
         return request;
     }
 
-    private void FailOn(ResticResult result, BackupRun entry)
+    private void FailOn(ResticResult result, BackupRun member)
     {
         if (result.Error.Length > 0)
-            Result = result with { Error = RunGroups.ErrorOf(entry, result.Error) };
+            Result = result with { Error = RunGroups.ErrorOf(member, result.Error) };
     }
 }

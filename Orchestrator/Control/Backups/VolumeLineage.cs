@@ -12,7 +12,7 @@ public sealed class VolumeLineage
 {
     private readonly BackupOwners _owners;
     private readonly Volume? _copy;
-    private readonly BackupRun[] _succeeded;
+    private readonly BackupRun[] _succeededRuns;
     private readonly ImmutableArray<ResticSnapshot> _snapshots;
     private readonly HashSet<string> _replaced;
     private readonly HashSet<string> _emptied = [];
@@ -24,7 +24,7 @@ public sealed class VolumeLineage
     {
         (_owners, _snapshots) = (new BackupOwners(state.Cluster!), snapshots);
         _copy = BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] ? copy : null;
-        _succeeded =
+        _succeededRuns =
         [
             .. catalog.Runs[BackupPolicy.KeyOf(ns, volume)]
                 .Where(run => run is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
@@ -32,7 +32,7 @@ public sealed class VolumeLineage
         ];
         _replaced =
         [
-            .. snapshots.Where(s => SnapshotNames.ReplacedLineageOf(s) is not null).Concat(ReplacedWithoutTags())
+            .. snapshots.Where(s => SnapshotNames.ReplacedLineageOf(s) is not null).Concat(UntaggedReplaced())
                 .Select(s => s.Id),
         ];
         MarkEmptied();
@@ -68,38 +68,38 @@ public sealed class VolumeLineage
         IsReplaced(snapshot) && !SnapshotNames.IsUndo(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
     /// <summary>The lineage of the accepted data. If the copy has another one, the volume was replaced.</summary>
-    public string Accepted(Volume copy, BackupRepository repository)
+    public string AcceptedLineage(Volume copy, BackupRepository repository)
     {
         var last = LastAccepted;
         if (last is not null && SnapshotNames.HasLineage(last))
             return SnapshotNames.LineageOf(last);
         if (last is not null)
-            return Continues(copy, last) ? copy.Lineage : SnapshotNames.LineageOf(last);
+            return HasDataOfUntagged(copy, last) ? copy.Lineage : SnapshotNames.LineageOf(last);
         // No snapshot is accepted. After a failover, a repository in a local folder lacks the earlier snapshots.
         return _snapshots.Select(SnapshotNames.ReplacedLineageOf).LastOrDefault(lineage => lineage is not null)
-            ?? _succeeded.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.Lineage
+            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.Lineage
             ?? copy.Lineage;
     }
 
     /// <summary>Taken by this cluster, or by one that it was restored from.</summary>
     private bool IsRelated(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
-    private bool Continues(Volume copy, ResticSnapshot untagged)
+    private bool HasDataOfUntagged(Volume copy, ResticSnapshot untagged)
     {
         if (!IsRelated(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
             return false;
-        return _succeeded is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
+        return _succeededRuns is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
     }
 
-    private IEnumerable<ResticSnapshot> ReplacedWithoutTags()
+    private IEnumerable<ResticSnapshot> UntaggedReplaced()
     {
         var untagged = _snapshots.Where(s => !SnapshotNames.HasLineage(s)).ToList();
         // 1. The backup that took the snapshot warned that the volume was replaced.
-        var warned = untagged.FindAll(s => _succeeded.Any(run => !run.IsRestore && SnapshotNames.BelongsTo(s, run)
+        var warned = untagged.FindAll(s => _succeededRuns.Any(run => !run.IsRestore && SnapshotNames.BelongsTo(s, run)
             && ReleasedTexts.FoundReplacedVolume(run)));
         List<ResticSnapshot> found = [.. warned];
         // 2. Old runs are pruned, so if the copy is still that replacement, all snapshots since its creation count.
-        if (warned.Count > 0 && _copy is { Origin: "" } && _succeeded[^1].Lineage != _copy.Lineage)
+        if (warned.Count > 0 && _copy is { Origin: "" } && _succeededRuns[^1].Lineage != _copy.Lineage)
             found.AddRange(untagged.Where(s => IsRelated(s) && s.Time > _copy.Meta.CreatedAt));
         // 3. A later backup's tag, or a restored copy, names the last accepted snapshot. Those in between count.
         foreach (var later in _snapshots.DistinctBy(SnapshotNames.ReplacedLineageOf))

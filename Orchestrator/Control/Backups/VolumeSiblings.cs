@@ -37,7 +37,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     }
 
     /// <summary>The siblings, their siblings and so on, following only the volumes that the filter includes.</summary>
-    public List<string> Connected(string volume, Func<string, bool> includes)
+    public List<string> Transitive(string volume, Func<string, bool> includes)
     {
         List<string> found = [volume];
         HashSet<string> seen = [volume];
@@ -47,7 +47,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     }
 
     /// <summary>The other volumes that are backed up while the tasks are stopped for this copy's backup.</summary>
-    public List<string> SavedWith(Volume copy) => Connected(copy.DisplayName, name =>
+    public List<string> SavedWith(Volume copy) => Transitive(copy.DisplayName, name =>
         _catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
         && BackupCatalog.ActiveCopies(state, ns, name) is [{ IsCreated: true } other]
         && other.NodeId == copy.NodeId);
@@ -61,8 +61,8 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
             .Where(other => other.IsActive && other.Namespace == ns && other.Slots.Intersect(copy.Slots).Any()));
         // A volume that was reset or removed records no slots, so also take the volumes of its last backup.
         var last = _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
-        var ofLastSet = last is null ? [] : RunGroups.RunsOf(state, last);
-        return ofSlots.Select(copy => copy.DisplayName).Union(ofLastSet.Select(run => run.Volume))
+        var ofLastRun = last is null ? [] : RunGroups.RunsOf(state, last);
+        return ofSlots.Select(copy => copy.DisplayName).Union(ofLastRun.Select(run => run.Volume))
             .Where(other => !SlotsOf(other).Any());
     }
 
@@ -84,10 +84,10 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
                from slot in slots
                let mounts = VolumeMounts.Of(service.Spec, service.Id, slot)
                where mounts.Any(mount => mount.Name == name
-                   && (VolumeMounts.IsPerSlot(mount.Mount) || slot == 1 || HasSlot(service, slot)))
+                   && (VolumeMounts.IsPerSlot(mount.Mount) || slot == 1 || IsRecorded(service, slot)))
                select (service, mounts);
 
-        bool HasSlot(Service service, int slot) => BackupCatalog.ActiveCopies(state, ns, volume)
+        bool IsRecorded(Service service, int slot) => BackupCatalog.ActiveCopies(state, ns, volume)
             .Any(copy => copy.Slots.Contains($"{service.Spec.Name}.{slot}"));
     }
 

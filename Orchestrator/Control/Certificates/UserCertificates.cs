@@ -30,7 +30,7 @@ public static class UserCertificates
         if (mode != TlsMode.Off && HostsOfOtherServices(state, spec).Union(hosts).Count() > MaxHosts)
             return $"a namespace can have at most {MaxHosts} hosts with certificates: remove some, or use a wildcard";
         var files = FilesOf(state, spec);
-        return FilesProblem(files, hosts, now ?? state.Events.NewestAt, allowsUnpaired: false)
+        return FilesProblem(files, hosts, now ?? state.Events.NewestAt, allowsNoKey: false)
             ?? hosts.Select(host => CertificateSources.Of(state, spec, host) switch
             {
                 CertificateSource.Acme =>
@@ -106,7 +106,7 @@ public static class UserCertificates
     /// <summary>Checks that each file is readable, matches a host, is within its validity, and has a key.</summary>
     /// <param name="isChecked">selects the rotated file, and skips the final checks of the files as a whole</param>
     private static string? FilesProblem(
-        NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsUnpaired,
+        NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey,
         Func<NamedBundle, bool>? isChecked = null)
     {
         var examined = files.Where(isChecked ?? (_ => true)).ToArray();
@@ -126,7 +126,7 @@ public static class UserCertificates
                     return $"the certificate in secret {file.Name} expired on {Text(leaf.NotAfter)}";
                 if (leaf.NotBefore > now + TimeSpan.FromMinutes(5) && now > DateTimeOffset.UnixEpoch)
                     return $"the certificate in secret {file.Name} is not valid before {Text(leaf.NotBefore)}";
-                if (!allowsUnpaired && KeyOf(files, leaf) is null)
+                if (!allowsNoKey && KeyOf(files, leaf) is null)
                     return KeyProblem(files, file);
             }
             used.AddRange(leaves);

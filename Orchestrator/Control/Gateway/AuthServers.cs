@@ -53,7 +53,7 @@ public static class AuthServers
     }
 
     /// <summary>Validates only added addresses in other namespaces: a stack may create its own server later.</summary>
-    public static string? Refusal(StateSnapshot state, Service desired, Service? old) =>
+    public static string? Validate(StateSnapshot state, Service desired, Service? old) =>
     (
         from address in GatewayOptions.AuthAddressesOf(desired.Spec.Labels)
             .Except(GatewayOptions.AuthAddressesOf(old?.Spec.Labels ?? StringMap.Empty))
@@ -67,7 +67,7 @@ public static class AuthServers
 
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> SitesOf(StateSnapshot state, ServiceId server) =>
-        LinksOf(state)[server].Where(link => !link.IsEarlier).Select(link => link.Site).Distinct()
+        LinksOf(state)[server].Where(link => !link.IsFromOldSpec).Select(link => link.Site).Distinct()
             .Select(id => state.Unscoped.Service(id)!);
 
     /// <summary>The ids of the site and the server of each address that resolves differently after a change.</summary>
@@ -91,7 +91,7 @@ public static class AuthServers
         LinksByServer.GetValue(snapshot.Unscoped, static state => (
             from site in SitesIn(state)
             let current = GatewayOptions.AuthAddressesOf(site.Spec.Labels).ToList()
-            from address in current.Union(EarlierAddressesOf(state, site))
+            from address in current.Union(OldSpecAddressesOf(state, site))
             let server = Resolve(state, site, address).Server
             where server is not null
             select new Link(site.Id, address.Url, server, !current.Contains(address)))
@@ -102,7 +102,7 @@ public static class AuthServers
         .UnionBy(RouteClaims.Owners(state, RouteClaims.OnEarlierRules), service => service.Id);
 
     /// <summary>Addresses of old specs, which apply during an update. Ignores tasks, as the cache must.</summary>
-    private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service site) =>
+    private static IEnumerable<AuthAddress> OldSpecAddressesOf(StateSnapshot state, Service site) =>
         state.Claims.ContainsKey(RouteClaims.OnEarlierRules + site.Key)
             ? state.RevisionsOf(site.Id).Select(revision => revision.Spec.Labels)
                 .Append(site.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
@@ -132,6 +132,6 @@ public static class AuthServers
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
     /// <summary>A site's resolved reference to an auth server.</summary>
-    /// <param name="IsEarlier">only an old spec has the address; see <see cref="ServedSpecs"/></param>
-    private sealed record Link(ServiceId Site, string Url, AuthServer Server, bool IsEarlier);
+    /// <param name="IsFromOldSpec">only an old spec has the address; see <see cref="ServedSpecs"/></param>
+    private sealed record Link(ServiceId Site, string Url, AuthServer Server, bool IsFromOldSpec);
 }

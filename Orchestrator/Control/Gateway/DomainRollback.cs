@@ -27,13 +27,13 @@ internal static class DomainRollback
             adjusted = EarlierPaths.WithPrefixes(EarlierPaths.WithRoutes(state, service, adjusted, routed), routed);
         adjusted = AccessRules.Restore(adjusted, routed);
         // Keep as many current options as possible: each step restores more only if the result still cannot work.
-        if (!CanBeServed(state, adjusted, last))
-            adjusted = WithLabels(merged, last, GatewayRules.DependsOnProxy);
-        if (CanBeEnforced(state, adjusted))
+        if (!ProxyOptionsWork(state, adjusted, last))
+            adjusted = RestoreLabels(merged, last, GatewayRules.DependsOnProxy);
+        if (PolicyWorks(state, adjusted))
             return adjusted;
-        adjusted = WithLabels(adjusted, last, IsPolicy);
+        adjusted = RestoreLabels(adjusted, last, IsPolicy);
         // The earlier policy may have had a network only through a domain.
-        return CanBeEnforced(state, adjusted) ? adjusted : WithLabels(adjusted, last, GatewayRules.DependsOnProxy);
+        return PolicyWorks(state, adjusted) ? adjusted : RestoreLabels(adjusted, last, GatewayRules.DependsOnProxy);
     }
 
     /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
@@ -41,10 +41,10 @@ internal static class DomainRollback
     {
         var hasDomains = GatewayOptions.Domains.IsSet(last) && GatewayOptions.Domains.IsSet(spec);
         if (hasDomains || (HttpOptions.Ports.IsSet(last) && HttpOptions.Ports.IsSet(spec)))
-            spec = WithLabels(spec, last, label => label == HttpOptions.Ports.Label);
+            spec = RestoreLabels(spec, last, label => label == HttpOptions.Ports.Label);
         if (!hasDomains)
             return spec;
-        spec = WithLabels(
+        spec = RestoreLabels(
             spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
         var items = RouteOptions.Scoped.Of(spec).RemoveAll(IsBackendTls); // the options of single hosts and paths
         if (items.Length < RouteOptions.Scoped.Of(spec).Length || RouteOptions.Scoped.Of(last).Any(IsBackendTls))
@@ -65,7 +65,7 @@ internal static class DomainRollback
         if (restored.SequenceEqual(routes))
             return spec;
         return restored.SequenceEqual(ItemsOf(last))
-            ? WithLabels(spec, last, label => label == domains.Label)
+            ? RestoreLabels(spec, last, label => label == domains.Label)
             : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
 
         string[] ItemsOf(ServiceSpec source) => OptionTypes.SplitItems(domains.TextIn(source)!, allowsCommas: false);
@@ -81,12 +81,12 @@ internal static class DomainRollback
     }
 
     /// <summary>The proxy options are valid, and do not add the ingress network to tasks that lacked it.</summary>
-    private static bool CanBeServed(StateSnapshot state, ServiceSpec spec, ServiceSpec last) =>
+    private static bool ProxyOptionsWork(StateSnapshot state, ServiceSpec spec, ServiceSpec last) =>
         GatewayRules.Problem(spec) is null && RouteAdmission.NetworkProblem(state, spec) is null
         && (!GatewayOptions.ChangesNetworks(spec) || GatewayOptions.ChangesNetworks(last));
 
     /// <summary>A node enforces network policies in its overlay router, so the tasks may use only overlays.</summary>
-    private static bool CanBeEnforced(StateSnapshot state, ServiceSpec spec) =>
+    private static bool PolicyWorks(StateSnapshot state, ServiceSpec spec) =>
         !OptionRules.Active(spec).Any(NetworkPolicyOptions.All.Contains)
         || (state.NetworksOf(spec) is { IsEmpty: false } overlays
             && spec.Template.Networks.All(joined => overlays.Any(network => network.Id.Value == joined.Network)));
@@ -94,7 +94,7 @@ internal static class DomainRollback
     private static bool IsPolicy(string label) =>
         ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);
 
-    private static ServiceSpec WithLabels(
+    private static ServiceSpec RestoreLabels(
         ServiceSpec spec, ServiceSpec source, Func<string, bool> isRestored) => spec with
     {
         Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(isRestored))

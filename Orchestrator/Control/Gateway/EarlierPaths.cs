@@ -14,9 +14,9 @@ internal static class EarlierPaths
     public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
     {
         var routes = GatewayOptions.RoutesOf(spec);
-        var known = routes.Concat(GatewayOptions.RoutesOf(state.Revision(service.Id, service.TemplateRevision)!.Spec));
+        var notDropped = routes.Concat(GatewayOptions.RoutesOf(state.Revision(service.Id, service.TemplateRevision)!.Spec));
         var dropped = GatewayOptions.Domains.Of(earlier)
-            .ExceptBy(known.Select(GatewayOptions.NameOf), GatewayOptions.NameOf)
+            .ExceptBy(notDropped.Select(GatewayOptions.NameOf), GatewayOptions.NameOf)
             .Where(route => routes.Any(other => other.Host == route.Host)
                 && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null).ToList();
         return dropped.Count == 0 ? spec : RouteTakeovers.WithRoutes(spec, routes.Concat(dropped.Select(WithNewPort)));
@@ -33,16 +33,16 @@ internal static class EarlierPaths
     public static ServiceSpec WithPrefixes(ServiceSpec spec, ServiceSpec earlier)
     {
         var option = GatewayOptions.StripPrefix;
-        var isStripping = RouteOptions.Scoped.Of(spec).ToLookup(item => item.Option == option);
+        var byIsStripPrefix = RouteOptions.Scoped.Of(spec).ToLookup(item => item.Option == option);
         var old = RouteOptions.Scoped.Of(earlier).Where(item => item.Option == option).ToList();
         // If no earlier route had a path, the option can only be meant for a new route.
         if (GatewayOptions.Domains.Of(earlier).All(route => route.Path.Length == 0)
-            || (option.Of(spec) == option.Of(earlier) && isStripping[true].SequenceEqual(old)))
+            || (option.Of(spec) == option.Of(earlier) && byIsStripPrefix[true].SequenceEqual(old)))
             return spec;
         var labels = spec.Labels.Remove(option.Label);
         var domains = GatewayOptions.Domains.Of(spec);
         return ScopedOptions.WithItems(
             spec with { Labels = option.TextIn(earlier) is { } text ? labels.Add(option.Label, text) : labels },
-            isStripping[false].Concat(old.Where(item => ScopedOptions.IsServed(item, domains))));
+            byIsStripPrefix[false].Concat(old.Where(item => ScopedOptions.IsServed(item, domains))));
     }
 }

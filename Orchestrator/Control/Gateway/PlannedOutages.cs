@@ -13,7 +13,7 @@ namespace Orchestrator.Control.Gateway;
 public static class PlannedOutages
 {
     public static bool Interrupts(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
-        task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && IsExpected(state, service, task)));
+        task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && IsWorthAwaiting(state, service, task)));
 
     /// <summary>
     /// Whether TCP connections are queued too. Only the client's timeout ends that wait, so an unschedulable successor
@@ -22,11 +22,11 @@ public static class PlannedOutages
     /// </summary>
     public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingSuccessor(task)
-            && task.Status.State != TaskState.Running && IsExpected(state, service, task)
+            && task.Status.State != TaskState.Running && IsWorthAwaiting(state, service, task)
             && (!IsUnplaceable(task) || service.UpdateStatus is { IsInProgress: true }));
 
     /// <summary>Whether a change of a task can change the results above.</summary>
-    public static bool Differ(ServiceTask before, ServiceTask after) =>
+    public static bool IsRelevantChange(ServiceTask before, ServiceTask after) =>
         IsSuspendedOrResumed(before) != IsSuspendedOrResumed(after)
         || IsStartingSuccessor(before) != IsStartingSuccessor(after)
         || (IsStartingSuccessor(after) && IsUnplaceable(before) != IsUnplaceable(after));
@@ -44,7 +44,7 @@ public static class PlannedOutages
         task is { Desired: <= TaskState.Complete, Status.Restarts: 0 } && task.Restart?.NotBefore == task.Meta.CreatedAt
         && task.Status is not { State: TaskState.Running, Detected.Listening.IsEmpty: false };
 
-    private static bool IsExpected(StateSnapshot state, Service service, ServiceTask successor)
+    private static bool IsWorthAwaiting(StateSnapshot state, Service service, ServiceTask successor)
     {
         // A slow program counts as running before it listens. Nodes report listening ports only for domains.
         if (successor.Status.State == TaskState.Running)

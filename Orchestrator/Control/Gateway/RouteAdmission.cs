@@ -56,7 +56,7 @@ public static class RouteAdmission
 
     private static string? DomainProblem(StateSnapshot state, Service service, Service? old) =>
         GatewayOptions.Domains.IsSet(service.Spec)
-            ? DomainPages.Problem(state, service.Spec, old?.Spec) ?? AuthServers.Refusal(state, service, old)
+            ? DomainPages.Problem(state, service.Spec, old?.Spec) ?? AuthServers.Validate(state, service, old)
             : null;
 
     private static string? PortProblem(StateSnapshot state, ServiceSpec spec)
@@ -78,14 +78,14 @@ public static class RouteAdmission
         var index = RouteIndex.Of(state);
         if (index.ConflictOf(service, GatewayPorts.PlacementOf(state)) is { } conflict)
             return Describe(state, service, conflict);
-        return LoopOf(index, service) is { } loop ? new(loop) : null;
+        return RedirectLoopOf(index, service) is { } loop ? new(loop) : null;
     }
 
     private static RouteRefusal Describe(StateSnapshot state, Service service, RouteConflict conflict)
     {
         var other = conflict.Other as Service;
         var name = other is not null && other.Namespace == service.Namespace ? other.Spec.Name : null;
-        var owner = name is not null ? $"service {name}" : DescribeForeign(state, service, conflict);
+        var owner = name is not null ? $"service {name}" : DescribeOwner(state, service, conflict);
         var gateway = GatewayPorts.PlacementOf(state);
         var (nodes, alternative) = gateway.Constraints.IsEmpty
             ? ("every node", "move the gateway to other ports or nodes (see swarmnet gateway update --help)")
@@ -109,7 +109,7 @@ public static class RouteAdmission
     }
 
     /// <summary>Only a service of the default namespace learns the name of a conflicting container.</summary>
-    private static string DescribeForeign(StateSnapshot state, Service service, RouteConflict conflict)
+    private static string DescribeOwner(StateSnapshot state, Service service, RouteConflict conflict)
     {
         if (conflict.Other is not StandaloneContainer container)
             return "a service of another namespace";
@@ -119,7 +119,7 @@ public static class RouteAdmission
     }
 
     /// <summary>Follows each redirect as a request for <c>/</c> would, also through other services.</summary>
-    private static string? LoopOf(RouteIndex index, Service service)
+    private static string? RedirectLoopOf(RouteIndex index, Service service)
     {
         if (!GatewayOptions.Redirects.IsSet(service.Spec))
             return null;

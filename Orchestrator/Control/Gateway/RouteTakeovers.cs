@@ -18,7 +18,7 @@ public static class RouteTakeovers
     {
         var labels = service.Spec.Labels.RemoveRange(OptionsOf(service.Spec).Keys);
         var next = service with { Spec = service.Spec with { Labels = labels } };
-        return Revisions.Next(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
+        return Revisions.AddNext(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
     }
 
     /// <summary>Marks each route that a deployment moves: pending for the new owner, former for the old one.</summary>
@@ -30,7 +30,7 @@ public static class RouteTakeovers
     {
         var services = new StackObjects(after, stack).Services.ToList();
         var served = services.Select(service => before.Service(service.Id)).OfType<Service>()
-            .ToDictionary(old => old.Id, old => old with { Spec = Served(before, old) });
+            .ToDictionary(old => old.Id, old => old with { Spec = ServedSpec(before, old) });
         var servedBy = served.Values.SelectMany(old => NamesOf(old.Spec), (old, name) => (name, old.Id))
             .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
         var newRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
@@ -67,7 +67,7 @@ public static class RouteTakeovers
     private static ILookup<ServiceId, string> CoveredRoutes(
         IEnumerable<HttpRoute> pending, ILookup<string, ServiceId> servedBy) => (
         from route in pending
-        let wider = Matching(route).FirstOrDefault(servedBy.Contains)
+        let wider = MatchingNames(route).FirstOrDefault(servedBy.Contains)
         where wider is not null && wider != GatewayOptions.NameOf(route)
         from server in servedBy[wider]
         select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
@@ -77,7 +77,7 @@ public static class RouteTakeovers
     private static bool IsServedByOther(
         StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servers, HttpRoute route, ServiceId owner)
     {
-        var name = Matching(route).FirstOrDefault(other => servers.Contains(other)
+        var name = MatchingNames(route).FirstOrDefault(other => servers.Contains(other)
             || RouteIndex.Of(before).OwnerOf(HostOf(other), PathOf(other)) is { PendingRoutes.IsEmpty: true });
         if (name is null || servers[name].Contains(owner))
             return false;
@@ -88,7 +88,7 @@ public static class RouteTakeovers
     }
 
     /// <summary>The spec without the routes that are pending, and with the former ones that it still serves.</summary>
-    public static ServiceSpec Served(StateSnapshot state, Service service)
+    public static ServiceSpec ServedSpec(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
         if (service is { PendingRoutes.IsEmpty: true, FormerRoutes: null })
@@ -138,7 +138,7 @@ public static class RouteTakeovers
     }
 
     /// <summary>The names of the routes that could receive this route's requests, in the gateway's order.</summary>
-    public static IEnumerable<string> Matching(HttpRoute route)
+    public static IEnumerable<string> MatchingNames(HttpRoute route)
     {
         List<string> hosts = [route.Host];
         if (!DomainName.IsWildcard(route.Host) && route.Host.Split('.', 2) is [_, var parent])
@@ -180,10 +180,10 @@ public static class RouteTakeovers
         if (isOwned[true].Any() || CoversPendingRoute(state, service))
             return [];
         var next = service with { FormerRoutes = null };
-        var restored = next with { Spec = Served(state, service) };
+        var restored = next with { Spec = ServedSpec(state, service) };
         var isAbandoned = !former.Routes.IsEmpty && isOwned[false].Count() == former.Routes.Length;
         return isAbandoned && RouteAdmission.Check(state, restored) is null
-            ? [.. Revisions.Next(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]
+            ? [.. Revisions.AddNext(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]
             : [Change.Update(next)];
     }
 

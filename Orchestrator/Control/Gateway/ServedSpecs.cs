@@ -12,7 +12,7 @@ public static class ServedSpecs
 {
     public static Service Of(StateSnapshot state, Service service)
     {
-        var spec = RouteTakeovers.Served(state, service);
+        var spec = RouteTakeovers.ServedSpec(state, service);
         if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
             foreach (var revision in EarlierRevisions(state, service))
             {

@@ -142,7 +142,7 @@ public static class TargetPorts
     }
 
     /// <summary>Of all running replicas of the revision, so that those seen early in their start agree.</summary>
-    private static IEnumerable<int> Listening(StateSnapshot state, ServiceTask task) =>
+    private static IEnumerable<int> ListeningPorts(StateSnapshot state, ServiceTask task) =>
         ListeningByRevision.GetValue(state.TasksOf(task.ServiceId), static tasks => tasks.Values
             .Where(t => t.Status.State == TaskState.Running)
             .SelectMany(t => (t.Status.Detected?.Listening ?? []).Select(port => (t.Revision, Port: port)))
@@ -158,7 +158,7 @@ public static class TargetPorts
     {
         null => 0,
         { Exposed: > 0 and var exposed } => exposed,
-        _ => Only(Listening(state, task)) ?? 0,
+        _ => Only(ListeningPorts(state, task)) ?? 0,
     };
 
     private static int? Only(IEnumerable<int> ports) => ports.Distinct().Take(2).ToArray() is [var only] ? only : null;

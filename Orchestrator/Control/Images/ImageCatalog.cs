@@ -24,7 +24,7 @@ public static class ImageCatalog
     private const string OlderNode = "the node runs an older version of swarmnet";
 
     /// <summary>Caches <see cref="HasCopies"/> by node table: every service write calls it, and it is slow.</summary>
-    private static readonly ConditionalWeakTable<object, StrongBox<bool>> AnyCopy = [];
+    private static readonly ConditionalWeakTable<object, StrongBox<bool>> HasCopiesCache = [];
 
     public static IEnumerable<ImageCopy> Copies(StateSnapshot state) =>
         state.Nodes.Values.Where(node => !node.Status.HasLeft).SelectMany(CopiesOn);
@@ -126,7 +126,7 @@ public static class ImageCatalog
 
     /// <summary>The current images that no available node has, each with a node to restore it to.</summary>
     /// <returns>empty unless the cluster has a backup policy, whose backup may have the images</returns>
-    public static IEnumerable<(NodeId Node, string Image)> Lost(StateSnapshot state)
+    public static IEnumerable<(NodeId Node, string Image)> NeededRestores(StateSnapshot state)
     {
         if (!state.All(StoredKinds.BackupPolicies).ContainsKey(BackupPolicy.KeyOf("", "")))
             yield break;
@@ -143,7 +143,7 @@ public static class ImageCatalog
     }
 
     /// <summary>The pushed images that tasks wait for.</summary>
-    public static IEnumerable<(NodeId Node, string Image)> Missing(StateSnapshot state) =>
+    public static IEnumerable<(NodeId Node, string Image)> AwaitedByTasks(StateSnapshot state) =>
         FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
             .SelectMany(service => state.TasksOf(service).Values)
             .Where(task => task.Status.State is >= TaskState.Assigned and <= TaskState.Preparing
@@ -156,7 +156,7 @@ public static class ImageCatalog
                 && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
 
     /// <summary>A second copy for each pushed image that services use and that only one node has left.</summary>
-    public static IEnumerable<(NodeId Node, string Image)> Spares(StateSnapshot state)
+    public static IEnumerable<(NodeId Node, string Image)> NeededSpareCopies(StateSnapshot state)
     {
         var needs = CurrentUses(state).Select(use => (use.Service.Spec, use.Image)).ToList();
         if (needs.Count == 0 || state.Nodes.Count < 2)
@@ -221,5 +221,5 @@ public static class ImageCatalog
     }
 
     private static bool HasCopies(StateSnapshot state) =>
-        AnyCopy.GetOrAdd(state.Nodes, static (_, snapshot) => new(Copies(snapshot).Any()), state).Value;
+        HasCopiesCache.GetOrAdd(state.Nodes, static (_, snapshot) => new(Copies(snapshot).Any()), state).Value;
 }

@@ -12,7 +12,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
     public static PeerSources For(StateSnapshot state, Node target, Service service, string image, DateTimeOffset now)
     {
         if (!state.TasksOn(target.Id).Values.Any(task => Uses(task) && !task.Status.State.IsTerminal())
-            && !IsMovingTo(state, target, service, now))
+            && !IsVolumeMovingTo(state, target, service, now))
             return new([], "no task of this node needs a copy");
         // A node keeps the image after its task has ended, as in a drain.
         var sources = state.TasksOf(service.Id).Values
@@ -38,14 +38,14 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
     }
 
     /// <summary>The target of a volume move fetches the images before it has a task.</summary>
-    private static bool IsMovingTo(StateSnapshot state, Node target, Service service, DateTimeOffset now) =>
+    private static bool IsVolumeMovingTo(StateSnapshot state, Node target, Service service, DateTimeOffset now) =>
         MoveRecords.AllIn(state).Where(move => !move.IsFinished && move.Target == target.Id)
             .SelectMany(move => new MoveGroup(state, MoveRecords.CopiesOn(state, move, move.Source), now).Services)
             .Any(moved => moved.Id == service.Id);
 
     /// <summary>The service, or one whose network or volumes it shares, has privileges on the host.</summary>
     private static bool HasHostAccess(StateSnapshot state, Service service) =>
-        ServiceReach.Closure(service, item => ServiceReach.Sources(state, item))
+        ServiceReach.TransitiveClosure(service, item => ServiceReach.Sources(state, item))
             .SelectMany(item => ServiceReach.SpecsInUse(state, item))
             .Any(spec => HasHostAccess(state, spec));
 

@@ -51,7 +51,7 @@ public static class JobRuns
         if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
             return job;
         var mayOverlap = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
-        return WithNewRun(mayOverlap ? job : Stopped(job, now), template, now, dueAt: null);
+        return WithNewRun(mayOverlap ? job : WithRunsStopped(job, now), template, now, dueAt: null);
     }
 
     /// <summary>Ignores probes and versions of secrets and configs: they are no reason to rerun a job.</summary>
@@ -84,7 +84,7 @@ public static class JobRuns
         if (JobSchedule.TryParse(spec, out var schedule, out _))
             next = StartIfDue(plan, service, schedule, next);
         else if (ServiceOptions.Schedule.Of(spec).Length == 0 && HasOutlivedTtl(plan, spec, next)
-                 && !IsAwaited(plan, service))
+                 && !IsStillNeeded(plan, service))
             return [Change.Delete(service)];
         next = next with { Runs = Retained(plan, spec, next.Runs, history < 0 ? MaxRuns : Math.Max(1, history)) };
         return next.Runs.SequenceEqual(job.Runs) && next.ScheduledUpTo == job.ScheduledUpTo
@@ -97,7 +97,7 @@ public static class JobRuns
         && job.Newest is { EndedAt: { } end } && !IsFuture(plan, end + time);
 
     /// <summary>A deployment needs the outcome. Removing a failed job would release the updates it blocks.</summary>
-    private static bool IsAwaited(TaskPlan plan, Service job)
+    private static bool IsStillNeeded(TaskPlan plan, Service job)
     {
         if (DeploymentLifecycle.IsAwaited(plan.State, job))
         {
@@ -105,7 +105,7 @@ public static class JobRuns
             return true;
         }
         if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !plan.State.Services.Values
-            .SelectMany(other => UpdateGate.Awaited(plan.State, other)).Any(awaited => awaited.Id == job.Id))
+            .SelectMany(other => UpdateGate.AwaitedJobs(plan.State, other)).Any(awaited => awaited.Id == job.Id))
             return false;
         plan.WakeAt(plan.Now + ExpiryRetry);
         return true;
@@ -117,7 +117,7 @@ public static class JobRuns
         return job with { Runs = job.Runs.Add(run), LastRun = run.Number };
     }
 
-    private static JobStatus Stopped(JobStatus job, DateTimeOffset now) => job with
+    private static JobStatus WithRunsStopped(JobStatus job, DateTimeOffset now) => job with
     {
         Runs = [.. job.Runs.Select(run => !run.IsOpen ? run : run with
         {
@@ -142,7 +142,7 @@ public static class JobRuns
             || (plan.Now - due > MaxLateness && !ServiceOptions.RunMissed.Of(service.Spec)))
             return job;
         if (overlap != JobOverlap.Allow)
-            job = Stopped(job, plan.Now);
+            job = WithRunsStopped(job, plan.Now);
         return WithNewRun(job, service.TemplateRevision, plan.Now, due);
     }
 
@@ -157,10 +157,10 @@ public static class JobRuns
                 JobOutcome.Failed,
                 $"{failures} tasks failed, exceeding the backoff limit of {limit}{LastError(failed)}");
         var done = plan.CompletedSlots.Count(slot => slot.Run == run.Number);
-        var lost = failed.Count(task => Restarts.IsFinal(plan.State, task));
+        var givenUp = failed.Count(task => Restarts.IsFinal(plan.State, task));
         var isFinished = service.Spec.Mode.Kind == ModeKind.GlobalJob
             ? GlobalTasks.HasRunFinished(plan, service.Id, run)
-            : (ulong)(done + lost) >= service.Spec.Mode.TotalCompletions;
+            : (ulong)(done + givenUp) >= service.Spec.Mode.TotalCompletions;
         if (!isFinished)
         {
             var last = service.Job!.LastRun;
@@ -171,9 +171,9 @@ public static class JobRuns
                 ? Ended(JobOutcome.Stopped, $"replaced by run {last}")
                 : Ended(JobOutcome.Failed, $"not retried, since run {last} has started");
         }
-        return lost == 0
+        return givenUp == 0
             ? Ended(JobOutcome.Complete, "")
-            : Ended(JobOutcome.Failed, $"{lost} of {done + lost} tasks failed permanently{LastError(failed)}");
+            : Ended(JobOutcome.Failed, $"{givenUp} of {done + givenUp} tasks failed permanently{LastError(failed)}");
 
         JobRun Ended(JobOutcome outcome, string message) =>
             run with { EndedAt = plan.Now, Outcome = outcome, Message = message };

@@ -22,7 +22,7 @@ internal static class JobTasks
             if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
                 GlobalTasks.Apply(plan, service.Id, run.Number, run.Template);
             else
-                Fill(plan, service.Spec.Mode, run);
+                FillFreeSlots(plan, service.Spec.Mode, run);
         Replacement.Apply(plan, progress);
     }
 
@@ -54,7 +54,7 @@ internal static class JobTasks
             plan.TryEvict(task, StopCause.RunEnded, "the job was scaled down");
     }
 
-    private static void Fill(TaskPlan plan, ServiceMode mode, JobRun run)
+    private static void FillFreeSlots(TaskPlan plan, ServiceMode mode, JobRun run)
     {
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
         var slots = tasks.Select(task => task.Slot)

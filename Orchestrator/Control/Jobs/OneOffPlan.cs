@@ -66,13 +66,13 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         var shared = (
             from mount in data
             from task in WriterGate.WritersOf(state, spec.Namespace, mount)
-            where IsUp(task, now)
+            where IsStable(task, now)
             select (Mount: mount, Writer: state.SpecOf(task))).ToList();
         if (shared.Count == 0)
             return AsSoleWriter(spec, source.Spec, TargetsOf(data));
-        var guarded = shared.FindAll(use => DatabaseImages.IsDatabase(spec.Template.Container)
+        var unsafeToShare = shared.FindAll(use => DatabaseImages.IsDatabase(spec.Template.Container)
             || DatabaseImages.IsDatabase(use.Writer.Template.Container) || ServiceOptions.Exclusive.Of(use.Writer));
-        if (guarded is not [var (_, writer), ..])
+        if (unsafeToShare is not [var (_, writer), ..])
             return new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
                 + $"as service {string.Join(", ", shared.Select(use => use.Writer.Name).Distinct())}");
         var readOnly = shared.ConvertAll(use => use.Mount);
@@ -91,8 +91,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 
     private static OneOffPlan AsSoleWriter(ServiceSpec spec, ServiceSpec source, string targets)
     {
-        var isHeld = !source.Mode.IsJob && WritableMounts.NeedSingleWriter(source.Template, source.Update?.Order);
-        return new(spec with { Labels = spec.Labels.Add(OneOffLabels.Exclusive, "true") }, isHeld
+        var mustWait = !source.Mode.IsJob && WritableMounts.NeedSingleWriter(source.Template, source.Update?.Order);
+        return new(spec with { Labels = spec.Labels.Add(OneOffLabels.Exclusive, "true") }, mustWait
             ? $"service {source.Name} starts no task until this command ends, because both write to {targets}"
             : $"this command can write to {targets}, and so can a task of {source.Name} that starts meanwhile");
     }
@@ -103,7 +103,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     private static IEnumerable<Mount> DataOf(ServiceSpec spec) =>
         WritableMounts.Of(spec.Template).Where(mount => MountSources.IsData(mount.Source));
 
-    private static bool IsUp(ServiceTask task, DateTimeOffset now) =>
+    private static bool IsStable(ServiceTask task, DateTimeOffset now) =>
         task.Restart is not { Failures: > 0 } || now - task.RunningSince >= MinUptime;
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec source)

@@ -27,7 +27,7 @@ internal static class StalledRuns
     private static bool IsWaiting(TaskPlan plan, ServiceTask task) => task switch
     {
         { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true, // ended without success
-        { Desired: TaskState.Ready } when task.Restart is { Failed: > 0 } || plan.WaitsFor is not null => true,
+        { Desired: TaskState.Ready } when task.Restart is { Failed: > 0 } || plan.WaitReason is not null => true,
         // Unschedulable. That is no stall if the run has completed slots: the newer run may hold the resources.
         { NodeId: null, Status.Error.Length: > 0 } =>
             task.PinnedNode is not null || !plan.CompletedSlots.Any(slot => slot.Run == task.Run),

@@ -43,12 +43,12 @@ public sealed class FreeSubnets
     /// <returns>null when the pools are exhausted</returns>
     public AddressBlock? Take(int prefix)
     {
-        if (Find(_pools, prefix, []) is not { } any)
+        if (Find(_pools, prefix, []) is not { } fallback)
             return null;
         var pools = _spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
         var subnet = _routes.Select(route => route.Prefix).Distinct().Order()
             .Select(widest => Find(pools, prefix, _routes.Where(route => route.Prefix >= widest)))
-            .FirstOrDefault(found => found is not null) ?? any;
+            .FirstOrDefault(found => found is not null) ?? fallback;
         _taken.Add(subnet);
         return subnet;
     }

@@ -31,11 +31,11 @@ public static class PublishedPorts
                 return false;
         var taken = new HashSet<PortKey>(hostPorts.Keys);
         taken.UnionWith(endpoint.Ports.Select(PortKey.Of));
-        var kept = (state.Service(desired.Id)?.IngressPorts ?? []).ToList();
+        var previous = (state.Service(desired.Id)?.IngressPorts ?? []).ToList();
         foreach (var port in endpoint.Ports.Where(port => port.Mode == PublishMode.Ingress))
         {
             var number = port.Published;
-            if (number == 0 && (number = NumberFor(state, desired.Id, port, kept, taken)) == 0)
+            if (number == 0 && (number = NumberFor(state, desired.Id, port, previous, taken)) == 0)
             {
                 problem = $"all ports from {FirstDynamic} to {LastDynamic} are in use: specify the published port";
                 return false;
@@ -56,17 +56,17 @@ public static class PublishedPorts
 
     /// <summary>The number previously assigned to this port, otherwise a free one; 0 if none is free.</summary>
     private static uint NumberFor(
-        StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> kept, HashSet<PortKey> taken)
+        StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> previous, HashSet<PortKey> taken)
     {
         // A port that leads to a single replica (slot) keeps its number only under the same name.
-        var former = kept.FindIndex(old => old.Protocol == port.Protocol && old.Target == port.Target
+        var index = previous.FindIndex(old => old.Protocol == port.Protocol && old.Target == port.Target
             && (old.Name == port.Name || !(SlotTargets.IsSlotPort(old.Name) || SlotTargets.IsSlotPort(port.Name)))
             && !taken.Contains(PortKey.Of(old)));
-        if (former >= 0)
+        if (index >= 0)
         {
-            var number = kept[former].Published;
-            taken.Add(PortKey.Of(kept[former]));
-            kept.RemoveAt(former);
+            var number = previous[index].Published;
+            taken.Add(PortKey.Of(previous[index]));
+            previous.RemoveAt(index);
             return number;
         }
         const uint Count = LastDynamic - FirstDynamic + 1;
@@ -129,11 +129,11 @@ public static class PublishedPorts
                 continue;
             foreach (var port in HostPort.Of(service.Spec))
                 all.TryAdd(new PortKey(port.Protocol, port.Number), service);
-            var mayChoose = endpoint.Ports.Any(port =>
+            var hasDynamicHostPorts = endpoint.Ports.Any(port =>
                 port.Mode == PublishMode.Host && (port.Published == 0 || port.PublishedEnd != 0));
-            if (!mayChoose)
+            if (!hasDynamicHostPorts)
                 continue;
-            foreach (var task in state.TasksOf(service.Id).Values.Where(TaskTable.HoldsNode))
+            foreach (var task in state.TasksOf(service.Id).Values.Where(TaskTable.OccupiesNode))
                 foreach (var port in task.Grant?.Ports ?? [])
                     all.TryAdd(PortKey.Of(port), service);
         }

@@ -18,7 +18,7 @@ public static class ServiceClaims
     {
         service = null;
         var view = state.In(desired.Namespace);
-        problem = ProblemOfNetworks(view, desired.Spec) ?? ServiceFiles.ProblemOf(view, desired.Spec)
+        problem = NetworkProblem(view, desired.Spec) ?? ServiceFiles.ProblemOf(view, desired.Spec)
             ?? RouteAdmission.Check(view, desired)?.Message;
         var ports = state.Service(desired.Id)?.IngressPorts ?? [];
         if (problem is not null)
@@ -67,7 +67,7 @@ public static class ServiceClaims
             && state.Claims.TryGetValue(Claim.Port(port), out var owner) && owner != desired.Key;
     }
 
-    private static string? ProblemOfNetworks(StateSnapshot state, ServiceSpec spec)
+    private static string? NetworkProblem(StateSnapshot state, ServiceSpec spec)
     {
         var publishes = spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true;
         foreach (var attachment in spec.Template.Networks)

@@ -26,7 +26,7 @@ public sealed class MemoryEvictionController : IController
         if (pressured.Length == 0)
             return new([], null);
         var wakeAt = context.Now + Interval;
-        if (pressured.Any(node => MemoryVictims.AwaitsEffect(context, node)))
+        if (pressured.Any(node => MemoryVictims.IsEvictionPending(context, node)))
             return new([], wakeAt);
         var eviction = pressured.Where(node => node.IsReady)
             .OrderByDescending(node => context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report.MemoryShortage)

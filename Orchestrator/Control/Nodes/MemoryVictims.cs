@@ -21,11 +21,11 @@ internal static class MemoryVictims
     internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
 
     /// <summary>An eviction was recent, or its task is still stopping or still appears in the usage report.</summary>
-    public static bool AwaitsEffect(ReconcileContext context, Node node) =>
+    public static bool IsEvictionPending(ReconcileContext context, Node node) =>
         context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(task =>
             (context.Now - task.Eviction!.At).Duration() < MinInterval
             || (task.Status.State.HoldsResources()
-                ? Occupant.Of(context.State, task).LeavesSoon(context.State, context.Now)
+                ? Occupant.Of(context.State, task).StopsSoon(context.State, context.Now)
                 : context.Usage.Of(task) is not null));
 
     /// <returns>the task with its eviction, or null if no eviction is needed or would help</returns>
@@ -35,7 +35,7 @@ internal static class MemoryVictims
         if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report)
             return null;
         var countsEndingTask = report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
-            || task.Status.State.IsTerminal() || Occupant.Of(state, task).LeavesSoon(state, context.Now));
+            || task.Status.State.IsTerminal() || Occupant.Of(state, task).StopsSoon(state, context.Now));
         if (countsEndingTask)
             return null; // its memory is being released, which may end the shortage
         var protectedLevel = tasks.Values.Where(task => IsInCooldown(context, task))

@@ -22,7 +22,7 @@ public sealed class NodeController : IController
         return keys.SelectMany(key => key.Table switch
         {
             Table.Nodes => [key.Key],
-            Table.Tasks when StaysOnDrained(change.Snapshot, key.Key) is { } node => [node],
+            Table.Tasks when DrainedNodeOf(change.Snapshot, key.Key) is { } node => [node],
             Table.Services => AfterFailoverChange(new ServiceId(key.Key), change.Snapshot, before),
             _ => [],
         });
@@ -35,7 +35,7 @@ public sealed class NodeController : IController
             : now.TasksOf(id).Values.Select(task => task.NodeId?.Value).OfType<string>();
 
     /// <summary>A task that started after its drained node was reconciled is not yet marked for eviction.</summary>
-    private static string? StaysOnDrained(StateSnapshot state, string key) =>
+    private static string? DrainedNodeOf(StateSnapshot state, string key) =>
         state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
             && task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
             && NodeFitness.IsDrained(state, task)

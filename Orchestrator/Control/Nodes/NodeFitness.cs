@@ -33,7 +33,7 @@ public static class NodeFitness
     {
         if (MayStillRun(plan.State, task))
             return false;
-        if (task.PinnedNode is null && IsLostForLong(plan, task))
+        if (task.PinnedNode is null && IsDueForRescheduling(plan, task))
             return true;
         return IsDrained(plan.State, task) && !MayLeaveGracefully(plan, task) && !WaitsForBudget(plan, task);
     }
@@ -51,10 +51,10 @@ public static class NodeFitness
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
         if (deadline is not null && plan.IsDue(deadline.Value))
             return false;
-        if (StaysWithOwner(state, task))
+        if (SharesProtectedTask(state, task))
             return true;
         // A down node would stop the task when it returns, regardless of the other replicas' state by then.
-        return IsProtected(state, task) && (IsLost(state, task) || !plan.Admits(task, StopCause.Drain));
+        return IsProtected(state, task) && (IsLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
     }
 
     /// <summary>
@@ -74,12 +74,12 @@ public static class NodeFitness
     }
 
     /// <summary>A sharer stops together with a protected task, unless that task <see cref="LeavesLast"/>.</summary>
-    private static bool StaysWithOwner(StateSnapshot state, ServiceTask task) =>
+    private static bool SharesProtectedTask(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.WithOwners(state, task).Skip(1).Any(owner =>
             !ReservationTable.IsLeaving(owner) && (IsGlobal(task) || !IsGlobal(owner)) && IsProtected(state, owner));
 
     /// <summary>The node is removed, or has been down for longer than the rescheduling delay.</summary>
-    private static bool IsLostForLong(TaskPlan plan, ServiceTask task)
+    private static bool IsDueForRescheduling(TaskPlan plan, ServiceTask task)
     {
         if (!IsLost(plan.State, task))
             return false;

@@ -19,20 +19,20 @@ public static class UnfitTasks
     /// <summary>Omits running non-job tasks with unmet constraints: their services move them gradually.</summary>
     internal static ImmutableArray<UnfitTask> Find(StateSnapshot state, Node node)
     {
-        if (!IsDescribed(node))
+        if (!IsInfoReliable(node))
             return [];
         var staying = new List<Occupant>();
         var unfit = ImmutableArray.CreateBuilder<UnfitTask>();
         foreach (var task in state.TasksOn(node.Id).Values)
         {
-            if (!task.Status.State.HoldsResources() || Occupant.Of(state, task) is not { IsLeaving: false } occupant)
+            if (!task.Status.State.HoldsResources() || Occupant.Of(state, task) is not { IsStopping: false } occupant)
                 continue;
             if (UnmetConstraint(state, task, node) is { } unmet)
             {
                 if (task is not { Run: 0, Status.State: TaskState.Running })
                     unfit.Add(new UnfitTask(task, StopCause.Constraints, unmet));
             }
-            else if (LostUnit(task, node) is { } lost)
+            else if (LostResource(task, node) is { } lost)
                 unfit.Add(new UnfitTask(task, StopCause.Capacity, lost));
             else
                 staying.Add(occupant);
@@ -44,7 +44,7 @@ public static class UnfitTasks
 
     /// <returns>why the task's node no longer meets its constraints; null if it does, or if that is unknown</returns>
     public static string? UnmetConstraint(StateSnapshot state, ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id) is { } node && IsDescribed(node)
+        task.NodeId is { } id && state.Node(id) is { } node && IsInfoReliable(node)
             ? UnmetConstraint(state, task, node)
             : null;
 
@@ -53,17 +53,17 @@ public static class UnfitTasks
     {
         var spec = state.SpecOf(task);
         if (task.PinnedNode is not null)
-            return GlobalTasks.HasNodeFor(state, task.ServiceId, spec);
+            return GlobalTasks.HasEligibleNode(state, task.ServiceId, spec);
         return !VolumeFailover.IsPinnedByData(state, task)
             && state.Nodes.Values.Any(node => node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null);
     }
 
     /// <summary>For a task with an unmet constraint: with no replacement, its disruption would never end.</summary>
-    public static bool StaysForBudget(StateSnapshot state, ServiceTask task) =>
+    public static bool IsKeptByBudget(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.HasBudget(state, task) && !HasOtherNode(state, task);
 
     /// <summary>If a node or its engine is unreachable, its reported labels and resources may be incomplete.</summary>
-    private static bool IsDescribed(Node node) => node.IsReady && node.Description
+    private static bool IsInfoReliable(Node node) => node.IsReady && node.Description
         is { RuntimeError.Length: 0, Resources: { NanoCpus: > 0, MemoryBytes: > 0 } };
 
     private static string? UnmetConstraint(StateSnapshot state, ServiceTask task, Node node)
@@ -74,7 +74,7 @@ public static class UnfitTasks
         return null;
     }
 
-    private static string? LostUnit(ServiceTask task, Node node)
+    private static string? LostResource(ServiceTask task, Node node)
     {
         var lost = task.Grant?.Generic.FirstOrDefault(
             unit => unit.Unit.Length > 0 && !node.Description.Resources.Generic.Contains(unit));
@@ -85,7 +85,7 @@ public static class UnfitTasks
     private static IEnumerable<UnfitTask> OverCapacity(List<Occupant> staying, Node node, double overcommit)
     {
         var usage = staying.Aggregate(
-            NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Holder, +1));
+            NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Task, +1));
         var capacity = Capacities.Of(node.Description, overcommit);
         var victims = new List<Occupant>();
         while (ExceededResource(usage, capacity, node) is { } amountOf
@@ -98,14 +98,14 @@ public static class UnfitTasks
         // An earlier victim can stay if a later, larger one frees enough.
         for (var at = victims.Count - 2; at >= 0; at--)
         {
-            var restored = usage.WithTask(victims[at].Spec, victims[at].Holder, +1);
+            var restored = usage.WithTask(victims[at].Spec, victims[at].Task, +1);
             if (ExceededResource(restored, capacity, node) is not null)
                 continue;
             usage = restored;
             victims.RemoveAt(at);
         }
         return victims.Select(occupant => new UnfitTask(
-            occupant.Holder, StopCause.Capacity,
+            occupant.Task, StopCause.Capacity,
             $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
     }
 
@@ -116,7 +116,7 @@ public static class UnfitTasks
             return use => use.NanoCpus;
         if (usage.MemoryBytes > capacity.MemoryBytes)
             return use => use.MemoryBytes;
-        if (usage.Tasks > Candidate.MaxTasksOf(node))
+        if (usage.Tasks > Candidate.EvictionLimitOf(node))
             return use => use.Tasks;
         foreach (var (kind, used) in usage.Generic)
             if (used > Grants.TotalOf(kind, capacity))

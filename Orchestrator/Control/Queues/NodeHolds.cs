@@ -11,11 +11,11 @@ namespace Orchestrator.Control.Queues;
 /// </summary>
 internal sealed class NodeHolds
 {
-    private static readonly TimeSpan Delay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MinWait = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan Limit = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromHours(1);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan QueueCooldown = TimeSpan.FromMinutes(10);
 
     /// <summary>The cluster allows one hold for each such number of nodes, and at least one.</summary>
     private const int NodesPerHold = 10;
@@ -25,8 +25,8 @@ internal sealed class NodeHolds
     /// <summary>By namespace: the task whose hold is in force.</summary>
     private readonly Dictionary<string, TaskId> _holders = new(StringComparer.Ordinal);
 
-    private readonly HashSet<string> _paused = new(StringComparer.Ordinal);
-    private readonly List<(Candidate Node, ServiceSpec Spec, TaskGrant? Grant)> _claimed = [];
+    private readonly HashSet<string> _inCooldown = new(StringComparer.Ordinal);
+    private readonly List<(Candidate Node, ServiceSpec Spec, TaskGrant? Grant)> _heldNodes = [];
     private readonly StateSnapshot _state;
 
     public NodeHolds(StateSnapshot state, SchedulingRun run, ServiceTask[] waiting)
@@ -35,11 +35,11 @@ internal sealed class NodeHolds
         foreach (var task in waiting)
             if (ExpiredHoldOf(task) is { } expired)
             {
-                _paused.Add(state.SpecOf(task).Namespace);
+                _inCooldown.Add(state.SpecOf(task).Namespace);
                 run.Nominate(task.Id, expired);
-                run.WakeAt(expired.At + Limit + Pause);
+                run.WakeAt(expired.At + MaxDuration + QueueCooldown);
             }
-            else if (task.Nomination is { IsHold: true } hold && (run.Now - hold.At).Duration() < Limit)
+            else if (task.Nomination is { IsHold: true } hold && (run.Now - hold.At).Duration() < MaxDuration)
                 _holders.TryAdd(state.SpecOf(task).Namespace, task.Id);
     }
 
@@ -52,7 +52,7 @@ internal sealed class NodeHolds
         if (task.Nomination is not { IsHold: true } hold)
             return null;
         var age = _run.Now - hold.At;
-        return age >= Limit && age < Limit + Pause ? hold : null;
+        return age >= MaxDuration && age < MaxDuration + QueueCooldown ? hold : null;
     }
 
     public void Release(ServiceTask task)
@@ -65,61 +65,61 @@ internal sealed class NodeHolds
     public Nomination? TryHold(Claimant claimant, ServiceTask task)
     {
         var ns = claimant.Group.Request.Spec.Namespace;
-        var former = IsHolding(task) ? task.Nomination : null;
+        var existing = IsHolding(task) ? task.Nomination : null;
         Release(task);
-        if (claimant.Demand.IsEmpty || (former is null && !MayStartHold(claimant, ns)))
+        if (claimant.Demand.IsEmpty || (existing is null && !MayStartHold(claimant, ns)))
             return null;
-        var node = (former is null ? null : StillUsable(claimant, former)) ?? Choose(claimant);
+        var node = (existing is null ? null : StillUsable(claimant, existing)) ?? ChooseNode(claimant);
         if (node is null)
             return null;
-        var remaining = WithoutJobs(claimant, node)!;
+        var remaining = UsageAfterJobs(claimant, node)!;
         var grant = Grants.Choose(claimant.Group, node.Node, remaining, skipped: 0, shared: []);
         _run.Preemptions.Claim(claimant.Who, node, remaining);
-        _claimed.Add((node, claimant.Group.Request.Spec, grant));
+        _heldNodes.Add((node, claimant.Group.Request.Spec, grant));
         _holders.Add(ns, task.Id);
-        var hold = new Nomination { Node = node.Node.Id, At = former?.At ?? _run.Now, IsHold = true };
-        _run.WakeAt(hold.At + Limit);
+        var hold = new Nomination { Node = node.Node.Id, At = existing?.At ?? _run.Now, IsHold = true };
+        _run.WakeAt(hold.At + MaxDuration);
         return hold;
     }
 
-    public bool IsHeld(Candidate node) => _claimed.Exists(held => held.Node == node);
+    public bool IsHeld(Candidate node) => _heldNodes.Exists(held => held.Node == node);
 
     /// <summary>Whether one of these tasks would fit on a node if it were not held.</summary>
-    public bool Blocks(Claimant claimant) => _claimed.Exists(held => claimant.IsFull(held.Node)
+    public bool Blocks(Claimant claimant) => _heldNodes.Exists(held => claimant.IsFull(held.Node)
         && Preemptions.FitsWith(held.Node.Usage.With(held.Spec, held.Grant, -1), claimant.Group, held.Node));
 
     private bool MayStartHold(Claimant claimant, string ns)
     {
-        if (_paused.Contains(ns) || _holders.ContainsKey(ns))
+        if (_inCooldown.Contains(ns) || _holders.ContainsKey(ns))
             return false;
-        return _holders.Count < Math.Max(1, _run.Table.Count / NodesPerHold) && _run.IsDue(claimant.Since + Delay);
+        return _holders.Count < Math.Max(1, _run.Table.Count / NodesPerHold) && _run.IsDue(claimant.Since + MinWait);
     }
 
     private Candidate? StillUsable(Claimant claimant, Nomination hold) => _run.Table.Find(hold.Node.Value) is { } node
-        && claimant.IsFull(node) && WithoutJobs(claimant, node) is not null ? node : null;
+        && claimant.IsFull(node) && UsageAfterJobs(claimant, node) is not null ? node : null;
 
     /// <summary>The node with the least shortage. One where any single job's end is enough needs no hold.</summary>
-    private Candidate? Choose(Claimant claimant)
+    private Candidate? ChooseNode(Claimant claimant)
     {
-        var best = claimant.NodesToSearch(_run.Table, _run.Now, Delay, out var isPartial)
-            .Where(node => WithoutJobs(claimant, node) is not null && JobsOn(node).Any(
+        var best = claimant.NodesToSearch(_run.Table, _run.Now, MinWait, out var isPartial)
+            .Where(node => UsageAfterJobs(claimant, node) is not null && JobsOn(node).Any(
                 job => !Demand.Of(job.Spec).IsEmpty
                     && !Preemptions.FitsWith(job.SubtractFrom(node.Usage), claimant.Group, node)))
             .MinBy(node => (Shortage(claimant.Group.Request, node), node.TieBreaker));
         if (best is null && isPartial)
-            _run.WakeAt(_run.Now + Delay);
+            _run.WakeAt(_run.Now + MinWait);
         return best;
     }
 
     /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
-    private NodeUsage? WithoutJobs(Claimant claimant, Candidate node)
+    private NodeUsage? UsageAfterJobs(Claimant claimant, Candidate node)
     {
         var remaining = JobsOn(node).Aggregate(node.Usage, (usage, job) => job.SubtractFrom(usage));
         return Preemptions.FitsWith(remaining, claimant.Group, node) ? remaining : null;
     }
 
     private IEnumerable<Occupant> JobsOn(Candidate node) =>
-        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);
+        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Task.Run != 0);
 
     /// <summary>The missing fraction of the scarcest resource that the task requests.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)

@@ -35,7 +35,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     {
         var (at, count) = (0, blocked.Tasks.Length);
         if (blocked.Tasks is [{ Nomination.IsHold: false }]) // an earlier scheduling run has preempted for it
-            return Renew(claimant, blocked);
+            return RenewNomination(claimant, blocked);
         while (at < count && TryReclaim(claimant, blocked, at))
             at++;
         if (at < count && claimant.Who.Priority.MayEvict)
@@ -43,10 +43,10 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (at < count && holds.TryHold(claimant, blocked.Tasks[at]) is { } hold)
         {
             run.Nominate(blocked.Tasks[at].Id, hold);
-            Admit(claimant, blocked.Indexes[at++],
+            ChargeToQueue(claimant, blocked.Indexes[at++],
                 $"holding node {state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
         }
-        if (at < count && CauseOf(claimant) is { } cause)
+        if (at < count && QueueReasonOf(claimant) is { } cause)
         {
             var text = $"{cause}: {blocked.Reason}";
             foreach (var index in blocked.Indexes.AsSpan(at))
@@ -56,7 +56,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     }
 
     /// <summary>Claims the nominated node again. A task that no longer fits there is queued in the next run.</summary>
-    private bool Renew(Claimant claimant, BlockedTasks blocked)
+    private bool RenewNomination(Claimant claimant, BlockedTasks blocked)
     {
         var task = blocked.Tasks[0];
         if (run.Table.Find(task.Nomination!.Node.Value) is not { } node)
@@ -67,7 +67,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         Claim(claimant, plan, task, reason: "");
         run.Nominate(task.Id, task.Nomination);
         _vacated.Add(node.Index);
-        Admit(claimant, blocked.Indexes[0], task.Status.Error);
+        ChargeToQueue(claimant, blocked.Indexes[0], task.Status.Error);
         return true;
     }
 
@@ -94,7 +94,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         // The victim's status must not name another namespace.
         var entitlement = floor > 0 ? "fair share" : "guarantee";
         Claim(claimant, plan, task, $"preempted: another queue reclaimed its {entitlement}");
-        Admit(claimant, blocked.Indexes[at], $"queue {claimant.Queue.Name} is reclaiming capacity: waiting for tasks "
+        ChargeToQueue(claimant, blocked.Indexes[at], $"queue {claimant.Queue.Name} is reclaiming capacity: waiting for tasks "
             + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
         return true;
     }
@@ -115,20 +115,20 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// <returns>the number of tasks that got a claim</returns>
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int from)
     {
-        var (at, known) = (from, run.Preemptions.Planned.Count);
+        var (at, plannedBefore) = (from, run.Preemptions.Planned.Count);
         foreach (var text in run.Preemptions.Preempt(claimant.Who, blocked.Tasks[from..], blocked.Reason)
             .TakeWhile(text => text != blocked.Reason))
-            Admit(claimant, blocked.Indexes[at++], text);
-        RecordPreemptions(known);
+            ChargeToQueue(claimant, blocked.Indexes[at++], text);
+        RecordPreemptions(plannedBefore);
         return at - from;
     }
 
     private void Claim(Claimant claimant, EvictionPlan plan, ServiceTask task, string reason)
     {
-        var known = run.Preemptions.Planned.Count;
+        var plannedBefore = run.Preemptions.Planned.Count;
         run.Preemptions.Apply(claimant.Who, plan, task, reason);
         _claims[claimant.Queue] = _claims.GetValueOrDefault(claimant.Queue) + 1;
-        RecordPreemptions(known);
+        RecordPreemptions(plannedBefore);
     }
 
     /// <param name="from">the index of the first new preemption</param>
@@ -144,7 +144,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     }
 
     /// <summary>Charges the task to its queue. The task stays pending with this status.</summary>
-    private void Admit(Claimant claimant, int index, string status)
+    private void ChargeToQueue(Claimant claimant, int index, string status)
     {
         claimant.Queue.Admit(claimant.Demand, 1);
         run.Refuse(index, status);
@@ -152,7 +152,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
 
     /// <summary>The text has no numbers, because every change of it rewrites all waiting tasks.</summary>
     /// <returns>null unless the tasks wait because of queues</returns>
-    private string? CauseOf(Claimant claimant)
+    private string? QueueReasonOf(Claimant claimant)
     {
         var queue = claimant.Queue;
         if (holds.Blocks(claimant))
@@ -160,7 +160,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (claimant.IsReplacement || claimant.Demand.IsEmpty || shares.ActiveWeight == queue.Weight
             || !claimant.FullNodes(run.Table).Any())
             return null;
-        if (queue.Covers(claimant.Demand))
+        if (queue.FitsGuarantee(claimant.Demand))
             return $"queue {queue.Name} is below its guarantee";
         return queue.LevelWith(claimant.Demand, 1) > shares.FairLevel
             ? $"queue {queue.Name} would exceed its fair share"

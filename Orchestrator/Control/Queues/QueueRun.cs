@@ -18,7 +18,7 @@ internal sealed class QueueRun
     private const int BatchDivisor = 32;
 
     /// <summary>How long a replacement keeps the right to the capacity of the task that it replaces.</summary>
-    private static readonly TimeSpan Handover = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ReplacementWindow = TimeSpan.FromMinutes(1);
 
     private readonly StateSnapshot _state;
     private readonly SchedulingRun _run;
@@ -27,20 +27,20 @@ internal sealed class QueueRun
     private readonly NodeHolds _holds;
     private readonly QueueClaims _claims;
     private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
-    private readonly Dictionary<QueueShare, TaskGroup> _held = [];
+    private readonly Dictionary<QueueShare, TaskGroup> _holders = [];
 
     /// <summary>Queues within their fair share whose hold is pending. It goes before other queues borrow.</summary>
     private readonly List<QueueShare> _holdsDue = [];
 
-    private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _oldest = [];
-    private readonly Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _waiting;
+    private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _waitingSince = [];
+    private readonly Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _wakeEvents;
 
     /// <param name="groups">the groups of all waiting tasks, including those that this decision skips</param>
     /// <param name="waiting">receives the events that the unplaced groups wait for</param>
     public QueueRun(StateSnapshot state, SchedulingRun run, ServiceTask[] tasks, List<TaskGroup> groups,
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> waiting)
     {
-        (_state, _run, _tasks, _waiting) = (state, run, tasks, waiting);
+        (_state, _run, _tasks, _wakeEvents) = (state, run, tasks, waiting);
         _shares = new QueueShares(state, groups.Select(group => group.Request.Spec));
         _holds = new NodeHolds(state, run, tasks);
         _claims = new QueueClaims(state, run, _shares, _holds);
@@ -62,16 +62,16 @@ internal sealed class QueueRun
         foreach (var group in groups)
             Split(group, nominated, replacing);
         // Each nominee may go to any node, but must not take the capacity that was freed for another.
-        nominated.ForEach(nominee => SetAside(nominee, +1));
+        nominated.ForEach(nominee => AdjustReservation(nominee, +1));
         foreach (var nominee in nominated)
         {
-            SetAside(nominee, -1);
-            Serve(nominee);
+            AdjustReservation(nominee, -1);
+            Schedule(nominee);
         }
-        replacing.ForEach(part => Serve(part, isReplacement: true));
+        replacing.ForEach(part => Schedule(part, isReplacement: true));
         PlaceByFairShare();
-        foreach (var queue in _held.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
-            ServeHeld(queue);
+        foreach (var queue in _holders.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
+            ScheduleHold(queue);
         if (_run.Preemptions.Deadline is { } deadline)
             _run.WakeAt(deadline);
     }
@@ -82,7 +82,7 @@ internal sealed class QueueRun
         var queue = _shares.Of(group.Request.Spec.Namespace);
         var members = _tasks[group.From..group.To];
         // Excludes the restart delay, whose backoff then also slows a failing task's preemptions.
-        _oldest[group.Key] = members.Min(Restarts.EarliestStartOf);
+        _waitingSince[group.Key] = members.Min(Restarts.EarliestStartOf);
         var categories = Array.ConvertAll(members, task => CategoryOf(task, group));
         var next = group.From;
         for (var category = Category.Nominated; category <= Category.Queued; category++)
@@ -99,7 +99,7 @@ internal sealed class QueueRun
             else if (category == Category.Replacing)
                 replacing.Add(part);
             else if (category == Category.Holding)
-                _held.Add(queue, part);
+                _holders.Add(queue, part);
             else if (_backlogs.TryGetValue(queue, out var backlog))
                 backlog.Enqueue(part);
             else
@@ -113,17 +113,17 @@ internal sealed class QueueRun
             return Category.Nominated;
         if (_holds.IsHolding(task))
             return Category.Holding;
-        return TakesOver(task, group) ? Category.Replacing : Category.Queued;
+        return ReplacesInUpdate(task, group) ? Category.Replacing : Category.Queued;
     }
 
     /// <summary>An update stopped the slot's previous task, and this one needs no more resources than it had.</summary>
-    private bool TakesOver(ServiceTask task, TaskGroup group)
+    private bool ReplacesInUpdate(ServiceTask task, TaskGroup group)
     {
         if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old)
             return false;
         var wasUpdated = old.Revision != task.Revision && old.Desired > TaskState.Complete
             && old.Eviction?.Preemptor is null;
-        if (!wasUpdated || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + Handover)))
+        if (!wasUpdated || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + ReplacementWindow)))
             return false;
         var freed = Demand.Of(_state.SpecOf(old));
         return Demand.Of(group.Request.Spec)
@@ -131,7 +131,7 @@ internal sealed class QueueRun
     }
 
     /// <param name="sign">+1 counts the task in the usage of its nominated node; -1 undoes that</param>
-    private void SetAside(TaskGroup nominee, int sign)
+    private void AdjustReservation(TaskGroup nominee, int sign)
     {
         if (_run.Table.Find(_tasks[nominee.From].Nomination!.Node.Value) is not { } node)
             return;
@@ -141,54 +141,54 @@ internal sealed class QueueRun
 
     private void PlaceByFairShare()
     {
-        _holdsDue.AddRange(_held.Keys.Where(queue => queue.Level <= _shares.FairLevel)
+        _holdsDue.AddRange(_holders.Keys.Where(queue => queue.Level <= _shares.FairLevel)
             .OrderBy(queue => queue.Name, StringComparer.Ordinal));
         var backlogs = new PriorityQueue<Backlog, BatchOrder>();
         foreach (var (queue, groups) in _backlogs)
         {
             var backlog = new Backlog(queue, groups);
-            backlogs.Enqueue(backlog, backlog.Order(0));
+            backlogs.Enqueue(backlog, backlog.OrderAfter(0));
         }
         while (backlogs.TryDequeue(out var backlog, out var order))
         {
             // The order is outdated if a hold has raised the queue's share meanwhile. Then only requeue the backlog.
-            if (order == backlog.Order(0) && !ServeHoldsBefore(backlog, order.Rank))
+            if (order == backlog.OrderAfter(0) && !ScheduleHoldFirst(backlog, order.Rank))
                 PlaceBatch(backlog, order.Rank, backlogs.TryPeek(out _, out var next) ? next : null);
             if (backlog.HasTasks)
-                backlogs.Enqueue(backlog, backlog.Order(0));
+                backlogs.Enqueue(backlog, backlog.OrderAfter(0));
         }
     }
 
     /// <summary>The queue's own hold goes first unless its priority is lower; others' go before borrowing.</summary>
     /// <returns>whether a hold went before the backlog's next batch</returns>
-    private bool ServeHoldsBefore(Backlog backlog, QueueRank rank)
+    private bool ScheduleHoldFirst(Backlog backlog, QueueRank rank)
     {
         QueueShare? due = null;
-        if (_held.TryGetValue(backlog.Queue, out var held) && held.Priority.Level >= backlog.Head.Priority.Level)
+        if (_holders.TryGetValue(backlog.Queue, out var held) && held.Priority.Level >= backlog.Head.Priority.Level)
             due = backlog.Queue;
         else if (rank.IsBorrowing && _holdsDue.Count > 0)
             due = _holdsDue.FirstOrDefault(queue => queue != backlog.Queue);
         if (due is not null)
-            ServeHeld(due);
+            ScheduleHold(due);
         return due is not null;
     }
 
-    private void ServeHeld(QueueShare queue)
+    private void ScheduleHold(QueueShare queue)
     {
         _holdsDue.Remove(queue);
-        _held.Remove(queue, out var held);
-        Serve(held);
+        _holders.Remove(queue, out var held);
+        Schedule(held);
     }
 
     /// <summary>Places the backlog's next tasks until another queue ranks first.</summary>
     private void PlaceBatch(Backlog backlog, QueueRank rank, BatchOrder? rival)
     {
         var head = backlog.Head;
-        var count = Math.Min(head.To - head.From, Math.Max(1, head.Earlier / BatchDivisor));
-        while (head.From + count < head.To && StillRanksFirst(backlog.Order(count), rank, rival))
+        var count = Math.Min(head.To - head.From, Math.Max(1, head.SliceOffset / BatchDivisor));
+        while (head.From + count < head.To && StillRanksFirst(backlog.OrderAfter(count), rank, rival))
             count++;
         var end = head.From + count;
-        var hasClaims = Serve(head.Slice(head.From, end));
+        var hasClaims = Schedule(head.Slice(head.From, end));
         if (_run.IsPlaced(end - 1) || hasClaims)
             backlog.Advance(count);
         else if (_run.ReasonOf(end - 1) is not { } reason)
@@ -209,7 +209,7 @@ internal sealed class QueueRun
 
     /// <summary>Places the tasks. Those that fit nowhere may claim capacity by preemption or with a hold.</summary>
     /// <returns>whether the last task that did not fit got such a claim</returns>
-    private bool Serve(TaskGroup batch, bool isReplacement = false)
+    private bool Schedule(TaskGroup batch, bool isReplacement = false)
     {
         var (queue, demand) = (_shares.Of(batch.Request.Spec.Namespace), Demand.Of(batch.Request.Spec));
         var wakes = _run.Place(_tasks, batch);
@@ -223,12 +223,12 @@ internal sealed class QueueRun
                 wakes = WakeEvents.All;
         // Whether a task gets capacity depends on every queue's share, and on the nodes where it could be reclaimed.
         if (wakes != WakeEvents.None)
-            _waiting[batch.Key] = _waiting.GetValueOrDefault(batch.Key)
+            _wakeEvents[batch.Key] = _wakeEvents.GetValueOrDefault(batch.Key)
                 | (wakes.HasFlag(WakeEvents.TaskEnds) ? WakeEvents.All : wakes);
         var hasClaim = false;
         foreach (var blocked in _run.Blocked!)
             hasClaim = _claims.Resolve(
-                new Claimant(blocked.Who, queue, demand, _oldest[batch.Key]) { IsReplacement = isReplacement },
+                new Claimant(blocked.Who, queue, demand, _waitingSince[batch.Key]) { IsReplacement = isReplacement },
                 blocked);
         _run.Blocked.Clear();
         return hasClaim;
@@ -260,7 +260,7 @@ internal sealed class QueueRun
         public bool HasTasks => Head.From < Head.To;
 
         /// <param name="earlier">the number of tasks of <see cref="Head"/> to count as already placed</param>
-        public BatchOrder Order(int earlier) => new(Queue.RankFor(_demand, earlier), Head.Since, Head.From);
+        public BatchOrder OrderAfter(int earlier) => new(Queue.RankFor(_demand, earlier), Head.Since, Head.From);
 
         public void Advance(int tasks)
         {

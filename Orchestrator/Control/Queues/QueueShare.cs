@@ -10,7 +10,7 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
 {
     private readonly Dictionary<string, double> _allocated = new(StringComparer.Ordinal);
     /// <summary>The allocation without tasks that are stopping or evicted.</summary>
-    private readonly Dictionary<string, double> _staying = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, double> _retained = new(StringComparer.Ordinal);
     private readonly Dictionary<string, double> _guaranteed = new(StringComparer.Ordinal);
 
     public string Name => Namespaces.FromStored(ns);
@@ -35,9 +35,9 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public void Guarantee(string resource, long amount) => _guaranteed[resource] = amount;
 
     /// <summary>Once per resource, before any other use.</summary>
-    public void Load(string resource, double held, double leaving)
+    public void Load(string resource, double held, double stopping)
     {
-        (_allocated[resource], _staying[resource]) = (held, held - leaving);
+        (_allocated[resource], _retained[resource]) = (held, held - stopping);
         Level = Math.Max(Level, LevelOf(resource, held));
         IsActive = true;
     }
@@ -53,7 +53,7 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public void Evict(ImmutableArray<Demand> demand)
     {
         foreach (var (resource, amount) in demand)
-            _staying[resource] = _staying.GetValueOrDefault(resource) - amount;
+            _retained[resource] = _retained.GetValueOrDefault(resource) - amount;
     }
 
     public double LevelWith(ImmutableArray<Demand> demand, int tasks)
@@ -79,21 +79,21 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     }
 
     /// <summary>One more such task stays within the guarantee.</summary>
-    public bool Covers(ImmutableArray<Demand> demand) =>
+    public bool FitsGuarantee(ImmutableArray<Demand> demand) =>
         demand.All(need => Allocated(need.Resource) + need.Amount <= Guaranteed(need.Resource));
 
     /// <summary>Whether the queue is above its guarantee and above the level in any resource.</summary>
     public bool HasSurplus(double level) => !settings.IsProtected
-        && _staying.Any(pair => pair.Value > Guaranteed(pair.Key) && LevelOf(pair.Key, pair.Value) > level);
+        && _retained.Any(pair => pair.Value > Guaranteed(pair.Key) && LevelOf(pair.Key, pair.Value) > level);
 
     /// <summary>Whether the queue keeps its guarantee and the level in this resource after losing the amount.</summary>
     public bool CanSpare(string resource, double amount, double level)
     {
-        var remaining = _staying.GetValueOrDefault(resource) - amount;
+        var remaining = _retained.GetValueOrDefault(resource) - amount;
         return remaining >= Guaranteed(resource) && LevelOf(resource, remaining) >= level;
     }
 
-    public double StayingLevel() => _staying.Select(pair => LevelOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
+    public double RetainedLevel() => _retained.Select(pair => LevelOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
 
     private double LevelOf(string resource, double amount) =>
         capacity.TryGetValue(resource, out var total) && total > 0 ? amount / ((double)total * Weight) : 0;

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Queues;
 /// </summary>
 public sealed class QueueShares
 {
-    private static readonly QueueSettings Unset = new();
+    private static readonly QueueSettings DefaultSettings = new();
 
     private readonly Dictionary<string, QueueShare> _queues = new(StringComparer.Ordinal);
 
@@ -20,9 +20,9 @@ public sealed class QueueShares
         foreach (var row in state.All(StoredKinds.Namespaces).Values)
         {
             var ns = Namespaces.ToStored(row.Name);
-            _queues.Add(ns, new(ns, row.Queue ?? Unset, Capacity));
+            _queues.Add(ns, new(ns, row.Queue ?? DefaultSettings, Capacity));
         }
-        _queues.TryAdd("", new("", Unset, Capacity));
+        _queues.TryAdd("", new("", DefaultSettings, Capacity));
         LoadAllocations(state);
         LoadGuarantees();
         foreach (var spec in waiting)
@@ -48,7 +48,7 @@ public sealed class QueueShares
     public static Dictionary<string, long> CapacityOf(StateSnapshot state)
     {
         var capacity = new Dictionary<string, long>(StringComparer.Ordinal);
-        foreach (var node in state.Nodes.Values.Where(IsCounted))
+        foreach (var node in state.Nodes.Values.Where(AddsCapacity))
         {
             var resources = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
             Add(ResourceNames.Cpu, resources.NanoCpus);
@@ -64,13 +64,13 @@ public sealed class QueueShares
     }
 
     /// <summary>A paused node counts, because its tasks keep running.</summary>
-    public static bool IsCounted(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
+    public static bool AddsCapacity(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
 
     /// <param name="ns">the namespace in its stored form</param>
     internal QueueShare Of(string ns)
     {
         if (!_queues.TryGetValue(ns, out var queue))
-            _queues.Add(ns, queue = new(ns, Unset, Capacity));
+            _queues.Add(ns, queue = new(ns, DefaultSettings, Capacity));
         return queue;
     }
 
@@ -79,8 +79,8 @@ public sealed class QueueShares
     {
         var counted = new ReservationTable(state.Reservations);
         foreach (var id in state.UsageByNode.Keys)
-            if (state.Nodes.GetValueOrDefault(id) is not { } node || !IsCounted(node))
-                foreach (var task in state.TasksOn(new NodeId(id)).Values.Where(TaskTable.HoldsNode))
+            if (state.Nodes.GetValueOrDefault(id) is not { } node || !AddsCapacity(node))
+                foreach (var task in state.TasksOn(new NodeId(id)).Values.Where(TaskTable.OccupiesNode))
                     counted.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
         foreach (var (key, amount) in counted.ToImmutable())
         {
@@ -103,9 +103,9 @@ public sealed class QueueShares
                 if (queue.Settings.Guarantees.FirstOrDefault(item => item.Resource == resource) is { } given)
                     stated.Add((queue, AmountOf(given, total)));
                 else
-                    implied.Add((queue, Implied(queue, total)));
-            var remainder = total - Divide(resource, stated, total);
-            Divide(resource, implied, remainder);
+                    implied.Add((queue, ImpliedAmount(queue, total)));
+            var remainder = total - Distribute(resource, stated, total);
+            Distribute(resource, implied, remainder);
         }
     }
 
@@ -113,14 +113,14 @@ public sealed class QueueShares
         ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.FullShare)
         : guarantee.Amount;
 
-    private long Implied(QueueShare queue, long total) => queue.Settings.Guarantees
+    private long ImpliedAmount(QueueShare queue, long total) => queue.Settings.Guarantees
         .Where(item => item.Amount > 0 && Capacity.GetValueOrDefault(item.Resource) > 0)
         .Select(item => item.IsRelative ? AmountOf(item, total)
             : (long)((Int128)total * item.Amount / Math.Max(item.Amount, Capacity[item.Resource])))
         .DefaultIfEmpty().Min();
 
     /// <returns>the part of <paramref name="available"/> that was given</returns>
-    private static long Divide(string resource, List<(QueueShare Queue, long Amount)> wanted, long available)
+    private static long Distribute(string resource, List<(QueueShare Queue, long Amount)> wanted, long available)
     {
         var sum = wanted.Aggregate(Int128.Zero, (all, item) => all + item.Amount);
         foreach (var (queue, amount) in wanted)

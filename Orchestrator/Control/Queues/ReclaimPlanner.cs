@@ -23,7 +23,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         var (queue, demand) = (claimant.Queue, claimant.Demand);
         if (demand.IsEmpty || queue.Settings.Reclaim == ReclaimPolicy.Never)
             return null;
-        var isGuaranteed = queue.Covers(demand);
+        var isGuaranteed = queue.FitsGuarantee(demand);
         if (!isGuaranteed && queue.Settings.Reclaim != ReclaimPolicy.FairShare)
             return null;
         var floor = isGuaranteed ? 0 : Math.Max(shares.FairLevel, queue.LevelWith(demand, 1));
@@ -37,7 +37,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             if (preemptions.WithoutVictims(claimant.Group, node) is { } free)
                 return free;
         var donors = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(floor))
-            .ToDictionary(queue => queue, queue => queue.StayingLevel());
+            .ToDictionary(queue => queue, queue => queue.RetainedLevel());
         return nodes.Select(node => PlanOn(node, claimant, donors, floor)).OfType<EvictionPlan>().Take(MaxPlans)
             .OrderByDescending(plan => plan.Victims.Min(victim => donors[QueueOf(victim)])).ThenBy(plan => plan)
             .FirstOrDefault();
@@ -47,14 +47,14 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     private EvictionPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double floor)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
-        var start = preemptions.UsageBeforeVictims(claimant.Who, node);
-        var (chosen, left) = (new List<Occupant[]>(), start);
+        var initial = preemptions.UsageBeforeVictims(claimant.Who, node);
+        var (chosen, left) = (new List<Occupant[]>(), initial);
         foreach (var occupant in occupants.Where(item => donors.ContainsKey(QueueOf(item)))
             .OrderByDescending(item => donors[QueueOf(item)]))
         {
             if (Fits(left))
                 break;
-            if (WithSharers(occupant, occupants) is not { } unit || !Helps(unit, claimant, left, node)
+            if (UnitOf(occupant, occupants) is not { } unit || !FreesNeeded(unit, claimant, left, node)
                 || !CanSpare([.. chosen, unit], floor))
                 continue;
             chosen.Add(unit);
@@ -70,28 +70,28 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         bool Fits(NodeUsage usage) => Preemptions.FitsWith(usage, claimant.Group, node);
 
         NodeUsage Without(IEnumerable<Occupant[]> units) =>
-            TasksOf(units).Aggregate(start, (usage, victim) => victim.SubtractFrom(usage));
+            TasksOf(units).Aggregate(initial, (usage, victim) => victim.SubtractFrom(usage));
     }
 
     /// <summary>The unit that is preempted together: the task and those that use its network or volumes.</summary>
     /// <returns>null if one of them must stay, or the task is already stopping or itself uses another's</returns>
-    private Occupant[]? WithSharers(Occupant target, ImmutableArray<Occupant> occupants)
+    private Occupant[]? UnitOf(Occupant target, ImmutableArray<Occupant> occupants)
     {
-        if (target.IsLeaving || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
+        if (target.IsStopping || target.Task.Eviction is not null || target.Task.Grant is { Shared.IsEmpty: false })
             return null;
-        var sharers = SharedTasks.AllSharersOf(target.Holder, state);
+        var sharers = SharedTasks.AllSharersOf(target.Task, state);
         Occupant[] unit = sharers.Count == 0
             ? [target]
-            : [target, .. occupants.Where(peer => !peer.IsLeaving && sharers.Any(task => task.Id == peer.Holder.Id))];
+            : [target, .. occupants.Where(peer => !peer.IsStopping && sharers.Any(task => task.Id == peer.Task.Id))];
         return unit.Any(IsPinnedToNode) ? null : unit;
     }
 
     /// <summary>The task's replacement could not run elsewhere, or only without its data.</summary>
     private bool IsPinnedToNode(Occupant occupant) =>
-        occupant.Holder.PinnedNode is not null || LocalData.Has(state, occupant.Holder);
+        occupant.Task.PinnedNode is not null || LocalData.Has(state, occupant.Task);
 
     /// <summary>The unit frees a resource that the claimant still lacks.</summary>
-    private static bool Helps(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)
+    private static bool FreesNeeded(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)
     {
         var request = claimant.Group.Request;
         var left = unit.Aggregate(usage, (rest, victim) => victim.SubtractFrom(rest));
@@ -121,7 +121,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
 
     /// <summary>A task that uses the network or volumes of two others is in both units.</summary>
     private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> units) =>
-        units.SelectMany(unit => unit).DistinctBy(victim => victim.Holder.Id);
+        units.SelectMany(unit => unit).DistinctBy(victim => victim.Task.Id);
 
     private QueueShare QueueOf(Occupant occupant) => shares.Of(occupant.Spec.Namespace);
 }

@@ -14,7 +14,7 @@ namespace Orchestrator.Control.Safety;
 public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
     /// <summary>A larger service would write all its task ids to the log for each step of an update.</summary>
-    private const int MaxRoutineConditions = 256;
+    private const int MaxPreconditions = 256;
 
     private readonly StateSnapshot _state = snapshot.Unscoped;
     private readonly Dictionary<ServiceId, ReadyReplicas> _replicas = [];
@@ -22,7 +22,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private readonly HashSet<TaskId> _stopped = [];
 
     /// <summary>Services whose ready tasks an admitted stop relies on; true if each must be a precondition.</summary>
-    private readonly Dictionary<ServiceId, bool> _counted = [];
+    private readonly Dictionary<ServiceId, bool> _reliedOn = [];
 
     private bool _hasWaitedForOthers;
 
@@ -60,7 +60,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
             return null;
         var serving = ServingAmong(tasks, rule);
-        if ((ExceededLimit(serving, rule) ?? AwaitedPeer(serving, rule)) is { } reason)
+        if ((ExceededLimit(serving, rule) ?? PeerToWaitFor(serving, rule)) is { } reason)
             return reason;
         // A drain stops a database's primary after its standbys, so that it fails over only once.
         var drainsPrimary = serving.Any(task => task.Status.IsPrimary && NodeFitness.IsDrained(_state, task));
@@ -83,7 +83,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
             return reason;
         var rule = StopRules.Of(cause);
         if (rule.Budget >= BudgetRule.AtLeastOne)
-            RequireCounts(ServingAmong(tasks, rule), rule);
+            AddPreconditions(ServingAmong(tasks, rule), rule);
         CountAsStopped(tasks);
         return null;
     }
@@ -101,7 +101,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// changes a task that the other requires, so the store accepts only the first. A service's own decisions are
     /// sequential, so they may require only the tasks that a backup or move could stop meanwhile.
     /// </summary>
-    public IEnumerable<Change> Conditions() => _counted
+    public IEnumerable<Change> Conditions() => _reliedOn
         .Where(counted => counted.Value || !_state.Volumes.IsEmpty)
         .SelectMany(counted => ReplicasOf(counted.Key).Tasks.Where(task => counted.Value || IsOnNodeWithHold(task)))
         .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
@@ -125,7 +125,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         var ids = serving.Select(task => task.Id).ToHashSet();
         foreach (var limit in LimitsOf(serving, rule))
         {
-            var lost = LostAmong(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
+            var lost = LostSlots(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
             var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
                 - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
             if (lost.Length == 0 || othersDown + lost.Length <= limit.Max || (othersDown == 0 && limit.AllowsOneStop))
@@ -138,25 +138,25 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     }
 
     /// <summary>One task for each slot that these stops would leave without a ready task.</summary>
-    private ServiceTask[] LostAmong(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
+    private ServiceTask[] LostSlots(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
     [
         .. tasks.Where(task => !ReplicasOf(task.ServiceId).IsReadyWithout(task.SlotKey, stopped))
             .DistinctBy(task => (task.ServiceId, task.SlotKey)),
     ];
 
     /// <summary>Peers are separate services that form one database cluster, so they stop one at a time.</summary>
-    private string? AwaitedPeer(ServiceTask[] serving, StopRule rule)
+    private string? PeerToWaitFor(ServiceTask[] serving, StopRule rule)
     {
         var withPeers = Array.FindAll(serving, task => !PeersOf(task, rule).IsEmpty);
         if (withPeers.Length == 0)
             return null;
-        foreach (var task in LostAmong(withPeers, [.. serving.Select(item => item.Id)]))
+        foreach (var task in LostSlots(withPeers, [.. serving.Select(item => item.Id)]))
         {
             if (rule.Pace != Pace.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
                 continue; // parallelism 0 means all at once
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
-                .FirstOrDefault(other => PeerOutages.IsAwaited(_state, other, task, Serves, now));
+                .FirstOrDefault(other => PeerOutages.MustWaitFor(_state, other, task, Serves, now));
             if (awaited is null)
                 continue;
             _hasWaitedForOthers = true;
@@ -176,16 +176,16 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     }
 
     /// <summary>Selects the services whose ready tasks become <see cref="Conditions"/>.</summary>
-    private void RequireCounts(ServiceTask[] serving, StopRule rule)
+    private void AddPreconditions(ServiceTask[] serving, StopRule rule)
     {
         foreach (var task in serving)
-            _counted.TryAdd(task.ServiceId, false);
+            _reliedOn.TryAdd(task.ServiceId, false);
         // Only updates and drains are decided by the service's own reconciliation.
         foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
-            if (rule.Pace != Pace.Parallelism || SpansServices || ReplicasOf(service).Expected <= MaxRoutineConditions)
-                _counted[service] = true;
+            if (rule.Pace != Pace.Parallelism || SpansServices || ReplicasOf(service).Expected <= MaxPreconditions)
+                _reliedOn[service] = true;
         foreach (var peer in serving.SelectMany(task => PeersOf(task, rule)))
-            _counted[peer.Id] = true;
+            _reliedOn[peer.Id] = true;
     }
 
     private static int ParallelismOf(Service service) =>

@@ -26,7 +26,7 @@ public static class BrokenReferences
             .DistinctBy(service => service.Id).ToList();
         if (candidates.Count == 0 || StateStore.After(before, new() { Changes = changes }, out _) is not { } after)
             return [];
-        return [.. candidates.SelectMany(dependent => Between(before, after, dependent))];
+        return [.. candidates.SelectMany(dependent => NewlyBroken(before, after, dependent))];
     }
 
     private static IEnumerable<Service> AffectedBy(StateSnapshot state, Change change)
@@ -39,15 +39,15 @@ public static class BrokenReferences
     }
 
     /// <summary>Reports only new problems, and only for references that both versions of the dependent have.</summary>
-    private static IEnumerable<BrokenReference> Between(StateSnapshot before, StateSnapshot after, Service old)
+    private static IEnumerable<BrokenReference> NewlyBroken(StateSnapshot before, StateSnapshot after, Service old)
     {
         if (after.Service(old.Id) is not { } dependent || !WillRun(after, dependent))
             yield break;
         foreach (var kind in Kinds)
             foreach (var target in SpecReferences.Of(old.Spec, kind).Intersect(SpecReferences.Of(dependent.Spec, kind)))
             {
-                var was = new Link(before, old, kind, target);
-                var now = new Link(after, dependent, kind, target);
+                var was = new Reference(before, old, kind, target);
+                var now = new Reference(after, dependent, kind, target);
                 if (now.Problems().Except(was.Problems()).Concat(now.LossesSince(was)).FirstOrDefault() is { } reason)
                     yield return new(dependent, kind, now.Name, reason);
             }
@@ -58,7 +58,7 @@ public static class BrokenReferences
         : !InUse.IsScaledToZero(state, service);
 
     /// <summary>A reference from the dependent to a target service (the server), resolved in one state.</summary>
-    private sealed class Link(StateSnapshot state, Service dependent, ReferenceKind kind, string target)
+    private sealed class Reference(StateSnapshot state, Service dependent, ReferenceKind kind, string target)
     {
         private readonly AuthAddress? _address =
             kind == ReferenceKind.AuthServer ? AuthAddress.Parse(target).Value : null;
@@ -93,7 +93,7 @@ public static class BrokenReferences
         }
 
         /// <summary>The ports, aliases and mounts that the server no longer offers to the dependent.</summary>
-        public IEnumerable<string> LossesSince(Link earlier)
+        public IEnumerable<string> LossesSince(Reference earlier)
         {
             if (Server is not { } server || earlier.Server is not { } old)
                 return [];

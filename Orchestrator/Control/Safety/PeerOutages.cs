@@ -17,7 +17,7 @@ internal static class PeerOutages
     /// <summary>Waits only for a peer that has worked before, and that can recover before the task stops.</summary>
     /// <param name="task">the task that is to stop; it belongs to another service of the same database</param>
     /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
-    public static bool IsAwaited(
+    public static bool MustWaitFor(
         StateSnapshot state, Service peer, ServiceTask task, Func<ServiceTask, bool> serves, DateTimeOffset now)
     {
         var tasks = state.TasksOf(peer.Id).Values.ToArray();
@@ -46,7 +46,7 @@ internal static class PeerOutages
     /// <returns>a peer that worked until its update failed; null if there is none</returns>
     public static Service? BrokenByUpdate(StateSnapshot state, Service service, DateTimeOffset since) =>
         DatabasePeers.OthersOf(state, service).FirstOrDefault(peer => peer.Meta.UpdatedAt >= since
-            && HasFailedUpdate(peer) && HasLostTask(state.TasksOf(peer.Id).Values, since));
+            && HasFailedUpdate(peer) && HasStoppedWorkingTask(state.TasksOf(peer.Id).Values, since));
 
     /// <summary>Only this task shows that its peer has worked, so the task history must keep it.</summary>
     /// <param name="slot">all tasks of its slot</param>
@@ -69,7 +69,7 @@ internal static class PeerOutages
     }
 
     /// <summary>A running replacement proves nothing: without a health check, it serves between its crashes.</summary>
-    private static bool HasLostTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
+    private static bool HasStoppedWorkingTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
         tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && HasWorked(task));
 
     private static bool HasFailedUpdate(Service peer) =>

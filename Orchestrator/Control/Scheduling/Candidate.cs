@@ -11,7 +11,7 @@ internal sealed class Candidate
     private const string ClassicSlotsLabel = "containerslots";
 
     /// <summary>The ID of the task group that the counters describe. For any other group they read as zero.</summary>
-    private long _group;
+    private long _groupId;
     private int _tasks;
     private int _leaving;
     private int _failures;
@@ -51,33 +51,33 @@ internal sealed class Candidate
     /// <summary>Stable across runs.</summary>
     public ulong TieBreaker { get; }
 
-    /// <summary>The limit for new placements. The node may already run more: see <see cref="MaxTasksOf"/>.</summary>
+    /// <summary>The limit for new placements. The node may already run more: see <see cref="EvictionLimitOf"/>.</summary>
     public int MaxTasks { get; }
 
     /// <summary>The limit for evictions. Classic Swarm's label may be stale, and only blocks new tasks.</summary>
-    public static int MaxTasksOf(Node node) => LimitIn(node.Spec.Labels, LabelNames.Slots) ?? int.MaxValue;
+    public static int EvictionLimitOf(Node node) => LimitIn(node.Spec.Labels, LabelNames.Slots) ?? int.MaxValue;
 
     /// <summary>Null (no limit) if the label is missing or invalid.</summary>
     private static int? LimitIn(ImmutableSortedDictionary<string, string> labels, string name) =>
         int.TryParse(labels.GetValueOrDefault(name), out var slots) && slots >= 0 ? slots : null;
 
-    public bool HasStateFor(long group) => _group == group;
+    public bool HasCountersFor(long groupId) => _groupId == groupId;
 
     /// <summary>Tasks of the group's service that hold resources here.</summary>
-    public int TasksIn(long group) => _group == group ? _tasks : 0;
+    public int TasksIn(long groupId) => _groupId == groupId ? _tasks : 0;
 
     /// <summary>Tasks of the group's service on this node that are not about to be stopped.</summary>
-    public int StayingIn(long group) => _group == group ? _tasks - _leaving : 0;
+    public int StayingIn(long groupId) => _groupId == groupId ? _tasks - _leaving : 0;
 
     /// <summary>Recent failures of the group's service here.</summary>
-    public int FailuresIn(long group) => _group == group ? _failures : 0;
+    public int FailuresIn(long groupId) => _groupId == groupId ? _failures : 0;
 
     /// <returns>true if the counters described another group, and were therefore reset</returns>
-    public bool MarkKnown(long group)
+    public bool UseCountersFor(long groupId)
     {
-        if (_group == group)
+        if (_groupId == groupId)
             return false;
-        (_group, _tasks, _leaving, _failures) = (group, 0, 0, 0);
+        (_groupId, _tasks, _leaving, _failures) = (groupId, 0, 0, 0);
         return true;
     }
 

@@ -16,7 +16,7 @@ internal sealed class CandidateTable
     private readonly Candidate[] _candidates;
     private readonly Dictionary<string, Candidate> _byId;
     private readonly double _overcommit;
-    private long _groups;
+    private long _lastGroupId;
 
     public CandidateTable(StateSnapshot state, UsageSnapshot? usage = null)
     {
@@ -42,10 +42,10 @@ internal sealed class CandidateTable
     public Candidate? Find(string node) => _byId.GetValueOrDefault(node);
 
     /// <summary>A unique number for a group of identical tasks, which tags its counters in each candidate.</summary>
-    public long NextGroup() => ++_groups;
+    public long NextGroupId() => ++_lastGroupId;
 
     /// <returns>false if the set of nodes or the overcommit changed; the table must then be rebuilt</returns>
-    public bool TryAdvance(StateSnapshot state, UsageSnapshot? usage = null)
+    public bool TryUpdate(StateSnapshot state, UsageSnapshot? usage = null)
     {
         if (state.Nodes.Count != Count || OvercommitOf(state) != _overcommit)
             return false;
@@ -59,7 +59,7 @@ internal sealed class CandidateTable
             while (hasUsage && string.CompareOrdinal(usages.Current.Key, node.Key) < 0)
                 hasUsage = usages.MoveNext();
             var reserved = hasUsage && usages.Current.Key == node.Key ? usages.Current.Value : NodeUsage.None;
-            if (!TryAdvance(at++, node, reserved))
+            if (!TryUpdate(at++, node, reserved))
                 return false;
         }
         return true;
@@ -67,7 +67,7 @@ internal sealed class CandidateTable
 
     private static double OvercommitOf(StateSnapshot state) => state.Cluster?.Spec.Overcommit ?? 0;
 
-    private bool TryAdvance(int at, Node node, NodeUsage usage)
+    private bool TryUpdate(int at, Node node, NodeUsage usage)
     {
         var candidate = _candidates[at];
         if (!ReferenceEquals(candidate.Node, node))

@@ -24,7 +24,7 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
         var (fitting, refusals) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());
         foreach (var candidate in table.All)
             if ((extraFilter(candidate.Node)
-                ?? NodeFilters.All.FirstRefusal(group, candidate)?.Detail(group, candidate).Problem) is { } reason)
+                ?? NodeFilters.All.FirstFailing(group, candidate)?.Detail(group, candidate).Problem) is { } reason)
                 refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
             else
                 fitting.Add(candidate);

@@ -37,7 +37,7 @@ internal sealed class GroupNodes
 
     public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation colocation, RunNetworks networks)
     {
-        (Request, _table, _group, Networks) = (request, table, table.NextGroup(), networks);
+        (Request, _table, _group, Networks) = (request, table, table.NextGroupId(), networks);
         if (request.Strategy == SchedulingStrategy.Usage)
         {
             table.Loads.Activate(colocation.Placed);
@@ -45,7 +45,7 @@ internal sealed class GroupNodes
         }
         (_affinities, _dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
-            foreach (var node in _affinities.DistinctNodes())
+            foreach (var node in _affinities.NodesWithOwnRank())
                 Track(table[node]);
         foreach (var node in _dependencies.NodesOfFirst())
             Track(table[node]);
@@ -74,7 +74,7 @@ internal sealed class GroupNodes
     /// <summary>The node resources, such as host ports, that the last <see cref="Place"/> has allocated.</summary>
     public TaskGrant? LastGrant { get; private set; }
 
-    public GroupNodes Read(StateSnapshot state, DateTimeOffset now)
+    public GroupNodes LoadFromState(StateSnapshot state, DateTimeOffset now)
     {
         Pressure = new PressureAllowance(state, _table);
         foreach (var (node, count) in state.PlacedOf(Request.Service))
@@ -143,10 +143,10 @@ internal sealed class GroupNodes
     /// <summary>The task count used for spreading.</summary>
     public int StayingOn(Candidate candidate) => candidate.StayingIn(_group);
 
-    public bool IsKnown(Candidate candidate) => candidate.HasStateFor(_group);
+    public bool IsKnown(Candidate candidate) => candidate.HasCountersFor(_group);
 
     /// <summary>Only <see cref="Known"/> nodes can satisfy the affinities or dependencies.</summary>
-    public bool RequiresMatch => _affinities.RequireMatch || !_dependencies.IsEmpty;
+    public bool RequiresMatch => _affinities.RequiresMatch || !_dependencies.IsEmpty;
 
     public bool MeetsAffinities(Candidate candidate) => _affinities.AreMet(candidate);
 
@@ -203,7 +203,7 @@ internal sealed class GroupNodes
 
     private Candidate Track(Candidate candidate)
     {
-        if (candidate.MarkKnown(_group))
+        if (candidate.UseCountersFor(_group))
             _known.Add(candidate);
         return candidate;
     }

@@ -50,7 +50,7 @@ internal static class NodeFilters
 {
     public static ImmutableArray<NodeFilter> All { get; } =
     [
-        ClusterFilter("lost network", (group, _) => group.Request.LostNetwork is null,
+        ClusterFilter("lost network", (group, _) => group.Request.MissingNetwork is null,
             WakeEvents.None, NetworkRefusals.LostNetwork),
         ClusterFilter("encryption", CanBeEncrypted, WakeEvents.NodeNetworks, NetworkRefusals.Encryption),
         ClusterFilter("addresses", HasAddresses, WakeEvents.TaskEnds, NetworkRefusals.Addresses),
@@ -88,7 +88,7 @@ internal static class NodeFilters
         SecurityFilters.HostAccess,
         Filter("secrets and configs", FilterScope.Fixed, SupportsFiles, "secrets and configs not supported on",
             WakeEvents.NodeReady, (_, candidate) => RefusalDetails.Files(candidate)),
-        Filter("templates", FilterScope.Fixed, SupportsConditions, "unsupported template on",
+        Filter("templates", FilterScope.Fixed, SupportsTemplates, "unsupported template on",
             WakeEvents.NodeReady, (_, candidate) => RefusalDetails.Conditions(candidate)),
         Filter("version", FilterScope.Fixed, (group, candidate) => MissingFeature(group, candidate) is null,
             "swarmnet is too old on", WakeEvents.NodeReady,
@@ -112,9 +112,9 @@ internal static class NodeFilters
     public static ImmutableArray<NodeFilter> Group { get; } = Of(FilterScope.Group);
 
     public static bool PassAll(this ImmutableArray<NodeFilter> filters, GroupNodes group, Candidate candidate) =>
-        filters.FirstRefusal(group, candidate) is null;
+        filters.FirstFailing(group, candidate) is null;
 
-    public static NodeFilter? FirstRefusal(
+    public static NodeFilter? FirstFailing(
         this ImmutableArray<NodeFilter> filters, GroupNodes group, Candidate candidate)
     {
         foreach (var filter in filters)
@@ -216,7 +216,7 @@ internal static class NodeFilters
     private static bool SupportsFiles(GroupNodes group, Candidate candidate) =>
         Supports(AgentAbilities.TaskFiles, group, candidate);
 
-    private static bool SupportsConditions(GroupNodes group, Candidate candidate) =>
+    private static bool SupportsTemplates(GroupNodes group, Candidate candidate) =>
         Supports(AgentAbilities.Conditions, group, candidate)
         || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
 

@@ -14,22 +14,22 @@ internal sealed class NodePool
 {
     private readonly SchedulingRequest _request;
     private readonly CandidateTable _table;
-    private readonly int[] _positions;
+    private readonly int[] _heapIndexes;
     private readonly PlacementBranch?[] _leaves;
     private readonly List<int> _parked = [];
-    private int _seen;
-    private int _seenLoads;
-    private int _epoch;
+    private int _journalRead;
+    private int _loadsRead;
+    private int _loadEpoch;
 
     /// <param name="group">the first group that uses the pool</param>
     public NodePool(GroupNodes group, CandidateTable table)
     {
-        (_request, _table, _seen) = (group.Request, table, table.Journal.Count);
-        (_epoch, _seenLoads) = (table.Loads.Epoch, table.Loads.Changes.Count);
-        _positions = new int[table.Count];
-        Array.Fill(_positions, RankedNodes.Absent);
+        (_request, _table, _journalRead) = (group.Request, table, table.Journal.Count);
+        (_loadEpoch, _loadsRead) = (table.Loads.Epoch, table.Loads.Changes.Count);
+        _heapIndexes = new int[table.Count];
+        Array.Fill(_heapIndexes, RankedNodes.Absent);
         _leaves = new PlacementBranch?[table.Count];
-        Root = new PlacementBranch(_positions);
+        Root = new PlacementBranch(_heapIndexes);
         var leaves = new HashSet<PlacementBranch>();
         foreach (var candidate in table.All)
         {
@@ -51,7 +51,7 @@ internal sealed class NodePool
     /// <summary>The number of nodes in the heaps, excluding parked ones.</summary>
     public int Count => CountOf(Root);
 
-    public bool Contains(Candidate candidate) => _positions[candidate.Index] != RankedNodes.Absent;
+    public bool Contains(Candidate candidate) => _heapIndexes[candidate.Index] != RankedNodes.Absent;
 
     /// <summary>Null if the node fails the fixed filters.</summary>
     public PlacementBranch? LeafOf(Candidate candidate) => _leaves[candidate.Index];
@@ -61,29 +61,29 @@ internal sealed class NodePool
     {
         var branch = Root;
         yield return branch;
-        for (var level = 0; level < _request.Branches.Length; level++)
-            yield return branch = branch.Child(_request.BranchOf(candidate.Node, level));
+        for (var level = 0; level < _request.SpreadKeys.Length; level++)
+            yield return branch = branch.Child(_request.SpreadValueOf(candidate.Node, level));
     }
 
     /// <summary>Applies the table's journal of changed nodes and, if the pool ranks by them, measured loads.</summary>
     public void CatchUp(GroupNodes group)
     {
         var ranksByLoad = _request.Demand is not null;
-        if (ranksByLoad && _table.Journal.Count - _seen > _table.Count)
+        if (ranksByLoad && _table.Journal.Count - _journalRead > _table.Count)
             ReevaluateAll(group);
         else if (ranksByLoad)
             ApplyLoadChanges();
-        for (; _seen < _table.Journal.Count; _seen++)
+        for (; _journalRead < _table.Journal.Count; _journalRead++)
         {
-            var node = _table.Journal[_seen];
+            var node = _table.Journal[_journalRead];
             if (node < 0) // ~index: the node itself has changed, not only its reserved resources
-                Replace(group, _table[~node]);
+                Refilter(group, _table[~node]);
             else if (_leaves[node] is not null)
                 Reevaluate(group, _table[node]);
         }
     }
 
-    /// <summary>Takes the leaf's best node out of the heap until <see cref="Restore"/>.</summary>
+    /// <summary>Takes the leaf's best node out of the heap until <see cref="UnparkAll"/>.</summary>
     public void ParkTop(PlacementBranch leaf)
     {
         _parked.Add(leaf.Nodes.Top);
@@ -91,10 +91,10 @@ internal sealed class NodePool
     }
 
     /// <summary>Returns the parked nodes that still have capacity to their heaps.</summary>
-    public void Restore(GroupNodes group)
+    public void UnparkAll(GroupNodes group)
     {
         foreach (var node in _parked)
-            if (_positions[node] == RankedNodes.Absent && NodeFilters.Capacity.PassAll(group, _table[node]))
+            if (_heapIndexes[node] == RankedNodes.Absent && NodeFilters.Capacity.PassAll(group, _table[node]))
                 _leaves[node]?.Nodes.Push(node, NodeRank.Of(_request, _table[node]));
         _parked.Clear();
     }
@@ -103,39 +103,39 @@ internal sealed class NodePool
     private void ApplyLoadChanges()
     {
         var loads = _table.Loads;
-        if (_epoch != loads.Epoch || loads.Changes.Count - _seenLoads > _table.Count)
+        if (_loadEpoch != loads.Epoch || loads.Changes.Count - _loadsRead > _table.Count)
             for (var node = 0; node < _table.Count; node++)
                 Rerank(node);
         else
-            for (; _seenLoads < loads.Changes.Count; _seenLoads++)
-                Rerank(loads.Changes[_seenLoads]);
-        (_epoch, _seenLoads) = (loads.Epoch, loads.Changes.Count);
+            for (; _loadsRead < loads.Changes.Count; _loadsRead++)
+                Rerank(loads.Changes[_loadsRead]);
+        (_loadEpoch, _loadsRead) = (loads.Epoch, loads.Changes.Count);
     }
 
     private void Rerank(int node)
     {
-        if (_positions[node] != RankedNodes.Absent)
+        if (_heapIndexes[node] != RankedNodes.Absent)
             _leaves[node]!.Nodes.Update(node, NodeRank.Of(_request, _table[node]));
     }
 
     /// <summary>For a pool that was not used while the journal grew longer than the table.</summary>
     private void ReevaluateAll(GroupNodes group)
     {
-        for (; _seen < _table.Journal.Count; _seen++)
+        for (; _journalRead < _table.Journal.Count; _journalRead++)
         {
-            var node = _table.Journal[_seen];
+            var node = _table.Journal[_journalRead];
             if (node < 0)
-                Replace(group, _table[~node]);
+                Refilter(group, _table[~node]);
         }
         foreach (var candidate in _table.All)
             if (_leaves[candidate.Index] is not null)
                 Reevaluate(group, candidate);
-        (_epoch, _seenLoads) = (_table.Loads.Epoch, _table.Loads.Changes.Count);
+        (_loadEpoch, _loadsRead) = (_table.Loads.Epoch, _table.Loads.Changes.Count);
     }
 
-    private void Replace(GroupNodes group, Candidate candidate)
+    private void Refilter(GroupNodes group, Candidate candidate)
     {
-        if (_positions[candidate.Index] != RankedNodes.Absent)
+        if (_heapIndexes[candidate.Index] != RankedNodes.Absent)
             _leaves[candidate.Index]!.Nodes.Remove(candidate.Index);
         _leaves[candidate.Index] = NodeFilters.Fixed.PassAll(group, candidate) ? LeafFor(candidate) : null;
         if (_leaves[candidate.Index] is not null)
@@ -145,7 +145,7 @@ internal sealed class NodePool
     private void Reevaluate(GroupNodes group, Candidate candidate)
     {
         var nodes = _leaves[candidate.Index]!.Nodes;
-        var isInHeap = _positions[candidate.Index] != RankedNodes.Absent;
+        var isInHeap = _heapIndexes[candidate.Index] != RankedNodes.Absent;
         if (!NodeFilters.Capacity.PassAll(group, candidate))
         {
             if (isInHeap)
@@ -163,8 +163,8 @@ internal sealed class NodePool
     private PlacementBranch LeafFor(Candidate candidate)
     {
         var branch = Root;
-        for (var level = 0; level < _request.Branches.Length; level++)
-            branch = branch.Child(_request.BranchOf(candidate.Node, level));
+        for (var level = 0; level < _request.SpreadKeys.Length; level++)
+            branch = branch.Child(_request.SpreadValueOf(candidate.Node, level));
         return branch;
     }
 }

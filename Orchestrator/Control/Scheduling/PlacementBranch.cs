@@ -17,13 +17,13 @@ internal sealed class PlacementBranch(int[] positions)
     public RankedNodes Nodes { get; } = new(positions);
 
     /// <summary>A leaf's nodes whose rank depends on the group. A node is enqueued again when that changes.</summary>
-    public PriorityQueue<Candidate, GroupRank> Known { get; } = new();
+    public PriorityQueue<Candidate, GroupRank> GroupRanked { get; } = new();
 
     /// <summary>Tasks of the current group's service on nodes of this branch.</summary>
     public int Tasks { get; set; }
 
     /// <summary>The child branch with the best node.</summary>
-    public PlacementBranch? Choice { get; set; }
+    public PlacementBranch? BestChild { get; set; }
 
     public PlacementBranch Child(string value)
     {
@@ -33,12 +33,12 @@ internal sealed class PlacementBranch(int[] positions)
     }
 
     /// <summary>Switches to the group, and discards the state of the previous one.</summary>
-    public void Enter(long group)
+    public void BeginGroup(long group)
     {
         if (_group == group)
             return;
         _group = group;
         Tasks = 0;
-        Known.Clear();
+        GroupRanked.Clear();
     }
 }

@@ -11,10 +11,10 @@ namespace Orchestrator.Control.Scheduling;
 internal sealed class PressureAllowance(StateSnapshot state, CandidateTable table)
 {
     /// <summary>How many predecessors are followed: a replacement may itself be replaced while it is pending.</summary>
-    private const int MaxChain = 8;
+    private const int MaxPredecessors = 8;
 
     /// <summary>By node ID: the service's placed tasks, plus the replacements that only this node can run.</summary>
-    private Dictionary<string, int>? _limits;
+    private Dictionary<string, int>? _maxTasks;
 
     public static NodeFilter Disk { get; } = new(
         "disk", FilterScope.Group,
@@ -38,15 +38,15 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
     };
 
     private bool Admits(GroupNodes group, Candidate candidate) =>
-        group.TasksOn(candidate) < (_limits ??= LimitsOf(group)).GetValueOrDefault(candidate.Node.Key);
+        group.TasksOn(candidate) < (_maxTasks ??= MaxTasksByNode(group)).GetValueOrDefault(candidate.Node.Key);
 
-    private Dictionary<string, int> LimitsOf(GroupNodes group)
+    private Dictionary<string, int> MaxTasksByNode(GroupNodes group)
     {
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
-        bool? hasAlternative = null;
+        bool? fitsOtherNode = null;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnplaced))
-            if (PredecessorOf(task) is { NodeId: { } node, Eviction: null }
-                && (IsPinned(task, node, group) || !(hasAlternative ??= HasAlternative(group))))
+            if (LastPlacedOf(task) is { NodeId: { } node, Eviction: null }
+                && (IsPinned(task, node, group) || !(fitsOtherNode ??= FitsOtherNode(group))))
                 limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
         foreach (var (node, count) in state.PlacedOf(group.Request.Service))
             if (limits.TryGetValue(node, out var replacements))
@@ -54,9 +54,9 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         return limits;
     }
 
-    private ServiceTask? PredecessorOf(ServiceTask? task)
+    private ServiceTask? LastPlacedOf(ServiceTask? task)
     {
-        for (var step = 0; step < MaxChain && task is { NodeId: null }; step++)
+        for (var step = 0; step < MaxPredecessors && task is { NodeId: null }; step++)
             task = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
         return task;
     }
@@ -65,7 +65,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         task.PinnedNode is not null || !group.Request.Dependencies.IsEmpty
         || LocalData.KindOn(state, task, node) == LocalDataKind.Pinned;
 
-    private bool HasAlternative(GroupNodes group)
+    private bool FitsOtherNode(GroupNodes group)
     {
         foreach (var candidate in table.All)
             if (candidate is { IsUnderMemoryPressure: false, IsDiskFull: false }

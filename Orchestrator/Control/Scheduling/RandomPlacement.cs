@@ -3,7 +3,7 @@ namespace Orchestrator.Control.Scheduling;
 /// <summary>Places tasks uniformly at random on the eligible nodes that violate the fewest soft constraints.</summary>
 internal sealed class RandomPlacement(GroupNodes group, CandidateTable table, ulong seed)
 {
-    private List<Candidate> _tied = [];
+    private List<Candidate> _bestNodes = [];
     private ulong _draws;
 
     /// <returns>null when no node is left</returns>
@@ -11,24 +11,24 @@ internal sealed class RandomPlacement(GroupNodes group, CandidateTable table, ul
     {
         while (true)
         {
-            if (_tied.Count == 0 && (_tied = WithFewestUnmet()).Count == 0)
+            if (_bestNodes.Count == 0 && (_bestNodes = FindBestNodes()).Count == 0)
                 return null;
-            var at = (int)(StableHash.Of(group.Request.Service.Value, seed + _draws++) % (ulong)_tied.Count);
-            var drawn = _tied[at];
+            var at = (int)(StableHash.Of(group.Request.Service.Value, seed + _draws++) % (ulong)_bestNodes.Count);
+            var drawn = _bestNodes[at];
             if (NodeFilters.All.PassAll(group, drawn))
             {
                 table.Journal.Add(drawn.Index);
                 // The placement has changed the ranks of other nodes.
                 if (group.Place(drawn).Count > 0)
-                    _tied.Clear();
+                    _bestNodes.Clear();
                 return drawn;
             }
-            _tied[at] = _tied[^1];
-            _tied.RemoveAt(_tied.Count - 1);
+            _bestNodes[at] = _bestNodes[^1];
+            _bestNodes.RemoveAt(_bestNodes.Count - 1);
         }
     }
 
-    private List<Candidate> WithFewestUnmet()
+    private List<Candidate> FindBestNodes()
     {
         var best = new List<Candidate>();
         var fewest = int.MaxValue;

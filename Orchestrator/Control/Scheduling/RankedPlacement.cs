@@ -14,13 +14,13 @@ internal sealed class RankedPlacement
     private readonly CandidateTable _table;
 
     /// <summary>An upper bound on the pool's unknown nodes. At 0 the pool is not searched.</summary>
-    private int _unknown = int.MaxValue;
+    private int _unknownCount = int.MaxValue;
 
     public RankedPlacement(GroupNodes group, NodePool pool, CandidateTable table)
     {
         (_group, _pool, _table) = (group, pool, table);
         pool.CatchUp(group);
-        pool.Restore(group);
+        pool.UnparkAll(group);
         if (group.Known.Count > 0)
             EnqueueKnown();
     }
@@ -32,7 +32,7 @@ internal sealed class RankedPlacement
         if (BestOf(_pool.Root) is null)
             return null;
         var leaf = _pool.Root;
-        while (leaf.Choice is { } below && !leaf.IsLeaf)
+        while (leaf.BestChild is { } below && !leaf.IsLeaf)
             leaf = below;
         var best = Take(leaf);
         _table.Journal.Add(best.Index);
@@ -40,23 +40,23 @@ internal sealed class RankedPlacement
         Enqueue(best);
         for (var at = 0; at < changed.Count; at++)
             Enqueue(changed[at]);
-        if (!_group.Request.Branches.IsEmpty)
-            CountOnPath(best, 1);
+        if (!_group.Request.SpreadKeys.IsEmpty)
+            AddTasksToBranches(best, 1);
         return best;
     }
 
     /// <summary>The branch's best rank, or null if no node is left. Records the path to that node.</summary>
     private GroupRank? BestOf(PlacementBranch branch)
     {
-        branch.Enter(_group.Group);
+        branch.BeginGroup(_group.Group);
         if (branch.IsLeaf)
             return BestOfLeaf(branch);
         GroupRank? best = null;
         foreach (var child in branch.Children)
         {
-            if (BestOf(child) is not { } rank || (best is { } former && !IsBetter(child, rank, branch.Choice!, former)))
+            if (BestOf(child) is not { } rank || (best is { } former && !IsBetter(child, rank, branch.BestChild!, former)))
                 continue;
-            (best, branch.Choice) = (rank, child);
+            (best, branch.BestChild) = (rank, child);
         }
         return best;
     }
@@ -69,11 +69,11 @@ internal sealed class RankedPlacement
         while (HasUnknown(leaf) && !IsUnknownAndFits(_table[leaf.Nodes.Top]))
             _pool.ParkTop(leaf);
         // A node is enqueued again when its rank changes, so outdated entries are dropped here.
-        while (leaf.Known.TryPeek(out var candidate, out var queuedRank)
+        while (leaf.GroupRanked.TryPeek(out var candidate, out var queuedRank)
             && !(Fits(candidate) && _group.RankOf(candidate) == queuedRank))
-            leaf.Known.Dequeue();
+            leaf.GroupRanked.Dequeue();
         GroupRank? unknown = HasUnknown(leaf) ? _group.RankOfUnknown(leaf.Nodes.TopRank) : null;
-        if (!leaf.Known.TryPeek(out _, out var known))
+        if (!leaf.GroupRanked.TryPeek(out _, out var known))
             return unknown;
         return unknown is { } rank && rank.CompareTo(known) < 0 ? rank : known;
     }
@@ -81,26 +81,26 @@ internal sealed class RankedPlacement
     /// <summary>Removes and returns the leaf's best node. Call <see cref="BestOfLeaf"/> first.</summary>
     private Candidate Take(PlacementBranch leaf)
     {
-        var isKnown = leaf.Known.TryPeek(out var known, out var rank);
+        var isKnown = leaf.GroupRanked.TryPeek(out var known, out var rank);
         if (HasUnknown(leaf) && (!isKnown || _group.RankOfUnknown(leaf.Nodes.TopRank).CompareTo(rank) < 0))
         {
             var best = _table[leaf.Nodes.Top];
             _pool.ParkTop(leaf);
-            _unknown--;
+            _unknownCount--;
             return best;
         }
         Invariant.Require(isKnown, "a branch that has a best rank has a node");
-        leaf.Known.Dequeue();
+        leaf.GroupRanked.Dequeue();
         return known!;
     }
 
     private void EnqueueKnown()
     {
-        _unknown = _pool.Count - _group.Known.Count(_pool.Contains);
-        if (_group.Request.Branches.IsEmpty)
+        _unknownCount = _pool.Count - _group.Known.Count(_pool.Contains);
+        if (_group.Request.SpreadKeys.IsEmpty)
         {
-            _pool.Root.Enter(_group.Group);
-            _pool.Root.Known.EnqueueRange(_group.Known
+            _pool.Root.BeginGroup(_group.Group);
+            _pool.Root.GroupRanked.EnqueueRange(_group.Known
                 .Where(candidate => _pool.LeafOf(candidate) is not null && Fits(candidate))
                 .Select(candidate => (candidate, _group.RankOf(candidate))));
             return;
@@ -108,7 +108,7 @@ internal sealed class RankedPlacement
         foreach (var candidate in _group.Known)
         {
             Enqueue(candidate);
-            CountOnPath(candidate, _group.StayingOn(candidate));
+            AddTasksToBranches(candidate, _group.StayingOn(candidate));
         }
     }
 
@@ -116,20 +116,20 @@ internal sealed class RankedPlacement
     {
         if (_pool.LeafOf(candidate) is not { } leaf || !Fits(candidate))
             return;
-        leaf.Enter(_group.Group);
-        leaf.Known.Enqueue(candidate, _group.RankOf(candidate));
+        leaf.BeginGroup(_group.Group);
+        leaf.GroupRanked.Enqueue(candidate, _group.RankOf(candidate));
     }
 
-    private void CountOnPath(Candidate candidate, int tasks)
+    private void AddTasksToBranches(Candidate candidate, int tasks)
     {
         foreach (var branch in _pool.PathTo(candidate))
         {
-            branch.Enter(_group.Group);
+            branch.BeginGroup(_group.Group);
             branch.Tasks += tasks;
         }
     }
 
-    private bool HasUnknown(PlacementBranch leaf) => _unknown > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
+    private bool HasUnknown(PlacementBranch leaf) => _unknownCount > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
 
     private bool IsUnknownAndFits(Candidate candidate) =>
         !_group.IsKnown(candidate) && NodeFilters.Group.PassAll(_group, candidate);

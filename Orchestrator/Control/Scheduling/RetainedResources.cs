@@ -15,9 +15,9 @@ internal sealed class RetainedResources
     private readonly CandidateTable _table;
 
     /// <summary>Keyed by the service whose tasks may use the resources.</summary>
-    private readonly Dictionary<ServiceId, List<Retained>> _byService = [];
+    private readonly Dictionary<ServiceId, List<Reservation>> _byService = [];
 
-    private readonly List<Retained> _lent = [];
+    private readonly List<Reservation> _released = [];
     private readonly HashSet<TaskId> _placed = [];
 
     private RetainedResources(StateSnapshot state, CandidateTable table) => (_state, _table) = (state, table);
@@ -27,7 +27,7 @@ internal sealed class RetainedResources
     public static RetainedResources AddTo(CandidateTable table, StateSnapshot state)
     {
         var retained = new RetainedResources(state.Unscoped, table);
-        retained.Read();
+        retained.ReserveAll();
         return retained;
     }
 
@@ -42,59 +42,59 @@ internal sealed class RetainedResources
             var next = stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
             var isUpdated = next is not null && next != stopped.Revision
                 && stopped is { Eviction: null, Desired: TaskState.Shutdown };
-            if (isUpdated || VolumeHolds.HasStopped(stopped))
+            if (isUpdated || VolumeHolds.EvictedByHold(stopped))
                 return old;
         }
         return null;
     }
 
     /// <summary>Frees the resources kept for a service, so it can be placed. The next call retakes the rest.</summary>
-    /// <param name="isDue">whether the replacement is about to be placed</param>
-    public void LendTo(ServiceId service, Func<ServiceTask, bool> isDue)
+    /// <param name="isNext">whether the replacement is about to be placed</param>
+    public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isNext)
     {
-        foreach (var entry in _lent.Where(entry => !_placed.Contains(entry.For.Id)))
-            SetCounted(entry, true);
-        _lent.Clear();
+        foreach (var entry in _released.Where(entry => !_placed.Contains(entry.For.Id)))
+            SetReserved(entry, true);
+        _released.Clear();
         foreach (var entry in _byService.GetValueOrDefault(service) ?? [])
         {
-            if (!entry.IsCounted || entry.For.NodeId is not null || !isDue(entry.For))
+            if (!entry.IsReserved || entry.For.NodeId is not null || !isNext(entry.For))
                 continue;
-            SetCounted(entry, false);
-            _lent.Add(entry);
+            SetReserved(entry, false);
+            _released.Add(entry);
         }
     }
 
     public void MarkPlaced(ServiceTask task)
     {
-        if (_lent.Count > 0)
+        if (_released.Count > 0)
             _placed.Add(task.Id);
     }
 
     /// <summary>A stopped task still counts for its service's limit per node and its anti-affinity.</summary>
-    public void AddClaimsTo(GroupNodes group)
+    public void CountTasksIn(GroupNodes group)
     {
         if (_byService.TryGetValue(group.Request.Service, out var all))
-            foreach (var entry in all.Where(entry => entry.IsCounted && entry.For.ServiceId == group.Request.Service))
+            foreach (var entry in all.Where(entry => entry.IsReserved && entry.For.ServiceId == group.Request.Service))
                 group.AddClaim(entry.Node);
     }
 
-    private void Read()
+    private void ReserveAll()
     {
         var stored = _state.All(StoredKinds.VolumeMoves);
-        List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(IsInterrupting)];
+        List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(IsStoppingTasks)];
         foreach (var move in moves)
             foreach (var task in _state.TasksOn(move.Source).Values)
                 if (move.IsBeforeSwitch && task.Status.State.HoldsResources() && IsMovedBy(move, task))
-                    Add(task, task, move.Target);
+                    Reserve(task, task, move.Target);
         foreach (var task in _state.UnplacedTasks)
         {
             if (task.Restart is null || PredecessorOf(_state, task) is not { } old || !old.Status.State.IsTerminal())
                 continue;
             var move = moves.Find(candidate => IsMovedBy(candidate, old));
-            Add(task, old, move?.Target);
+            Reserve(task, old, move?.Target);
             // A move that fails returns to its source.
             if (move is null || move.IsBeforeSwitch)
-                Add(task, old, old.NodeId);
+                Reserve(task, old, old.NodeId);
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed class RetainedResources
     /// Whether the move keeps its tasks stopped. False in a dry run of the switch to the target node, which counts the
     /// tasks itself: there the source volume is no longer locked by the move, although the move's phase is unchanged.
     /// </summary>
-    private bool IsInterrupting(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
+    private bool IsStoppingTasks(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(
             copy => copy is { IsActive: true, Hold.StopsTasks: true } && copy.Hold.Operation == move.Id));
 
@@ -110,29 +110,29 @@ internal sealed class RetainedResources
         && AvailabilityGate.WithOwners(_state, task).SelectMany(entry => VolumeMounts.Of(_state, entry))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
-    private void Add(ServiceTask task, ServiceTask stopped, NodeId? id)
+    private void Reserve(ServiceTask task, ServiceTask stopped, NodeId? id)
     {
         if (id is null || _table.Find(id.Value.Value) is not { } node
             || !PlacementFit.Allows(node.Node, _state.SpecOf(task)))
             return;
-        var retained = new Retained(task, stopped, node);
-        SetCounted(retained, true);
+        var retained = new Reservation(task, stopped, node);
+        SetReserved(retained, true);
         // Listed under its owners' services too, so that resources kept for the task never block an owner's placement.
         foreach (var owner in AvailabilityGate.WithOwners(_state, stopped))
             if (!_byService.TryAdd(owner.ServiceId, [retained]))
                 _byService[owner.ServiceId].Add(retained);
     }
 
-    private void SetCounted(Retained entry, bool isCounted)
+    private void SetReserved(Reservation entry, bool reserves)
     {
-        entry.IsCounted = isCounted;
-        entry.Node.Usage = entry.Node.Usage.WithTask(_state.SpecOf(entry.Stopped), entry.Stopped, isCounted ? +1 : -1);
+        entry.IsReserved = reserves;
+        entry.Node.Usage = entry.Node.Usage.WithTask(_state.SpecOf(entry.Stopped), entry.Stopped, reserves ? +1 : -1);
         _table.Journal.Add(entry.Node.Index);
     }
 
     /// <param name="For">the replacement, or the moving task itself until it has ended</param>
-    private sealed record Retained(ServiceTask For, ServiceTask Stopped, Candidate Node)
+    private sealed record Reservation(ServiceTask For, ServiceTask Stopped, Candidate Node)
     {
-        public bool IsCounted { get; set; }
+        public bool IsReserved { get; set; }
     }
 }

@@ -48,7 +48,7 @@ public sealed class Scheduler
     private readonly TaskAddresses _addresses = new();
     private CandidateTable? _table;
     private NodePools? _pools;
-    private Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _waiting = [];
+    private Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _awaitedEvents = [];
 
     /// <summary>
     /// Clients create a stack's services one by one. A new volume is assigned to a node only this long after the
@@ -66,7 +66,7 @@ public sealed class Scheduler
         StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents occurred = WakeEvents.All,
         UsageSnapshot? usage = null)
     {
-        if (_table is null || _pools is null || !_table.TryAdvance(state, usage))
+        if (_table is null || _pools is null || !_table.TryUpdate(state, usage))
             _pools = new NodePools(_table = new CandidateTable(state, usage));
         _pools.Trim();
         var tasks = state.UnplacedTasks.ToArray();
@@ -75,14 +75,14 @@ public sealed class Scheduler
         {
             StackDelay = StackDelay,
         };
-        var previous = _waiting;
-        _waiting = [];
+        var previous = _awaitedEvents;
+        _awaitedEvents = [];
         var hasQueues = QueueShares.AreEnabled(state);
         // Forming a group is expensive, and only fair-share queues need the groups that stay pending.
         var groups = GroupsOf(tasks, state, skip: range => !hasQueues && CanSkip(range, occurred));
         if (hasQueues)
         {
-            var queues = new QueueRun(state, run, tasks, groups, _waiting);
+            var queues = new QueueRun(state, run, tasks, groups, _awaitedEvents);
             // Groups that await queue events are always retried: each decision must reserve their capacity again.
             groups.RemoveAll(group => CanSkip(group.From..group.To, occurred | WakeEvents.Queues));
             PackLargestFirst(groups, _table);
@@ -93,7 +93,7 @@ public sealed class Scheduler
             PackLargestFirst(groups, _table);
             PlaceInOrder(run, tasks, groups);
         }
-        Awaited = _waiting.Values.Aggregate(WakeEvents.None, (all, wakes) => all | wakes);
+        Awaited = _awaitedEvents.Values.Aggregate(WakeEvents.None, (all, awaited) => all | awaited);
         return run.ToDecision(tasks);
 
         bool CanSkip(Range range, WakeEvents events) => StaysPending(tasks.AsSpan(range), state, previous, events);
@@ -101,11 +101,11 @@ public sealed class Scheduler
 
     /// <summary>Forces a retry of a changed service at the next decision.</summary>
     /// <returns>whether it had pending tasks</returns>
-    public bool Forget(ServiceId service)
+    public bool ForceRetry(ServiceId service)
     {
-        var revisions = _waiting.Keys.Where(key => key.Service == service).ToArray();
+        var revisions = _awaitedEvents.Keys.Where(key => key.Service == service).ToArray();
         foreach (var key in revisions)
-            _waiting.Remove(key);
+            _awaitedEvents.Remove(key);
         return revisions.Length > 0;
     }
 
@@ -113,9 +113,9 @@ public sealed class Scheduler
     {
         foreach (var group in groups)
         {
-            var wakes = run.Place(tasks, group);
-            if (wakes != WakeEvents.None)
-                _waiting[group.Key] = wakes;
+            var awaited = run.Place(tasks, group);
+            if (awaited != WakeEvents.None)
+                _awaitedEvents[group.Key] = awaited;
         }
     }
 
@@ -127,13 +127,13 @@ public sealed class Scheduler
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> previous, WakeEvents occurred)
     {
         var key = (group[0].ServiceId, group[0].Revision);
-        if (!previous.TryGetValue(key, out var wakes) || (wakes & occurred) != 0
+        if (!previous.TryGetValue(key, out var awaited) || (awaited & occurred) != 0
             || Priority.Of(state, group[0]).MayEvict)
             return false;
         foreach (var task in group)
             if (task.Status.Error.Length == 0)
                 return false;
-        _waiting.Add(key, wakes);
+        _awaitedEvents.Add(key, awaited);
         return true;
     }
 
@@ -226,13 +226,13 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Since,
     public bool IsWholeService { get; init; }
 
     /// <summary>In a slice: how many tasks of the same group come before <see cref="From"/>.</summary>
-    public int Earlier { get; init; }
+    public int SliceOffset { get; init; }
 
     public (ServiceId Service, ulong Revision) Key => (Request.Service, Request.Revision);
 
     public TaskGroup Slice(int from, int to) => this with
     {
-        From = from, To = to, Earlier = Earlier + from - From, IsWholeService = IsWholeService && from == From,
+        From = from, To = to, SliceOffset = SliceOffset + from - From, IsWholeService = IsWholeService && from == From,
     };
 
     public int CompareTo(TaskGroup other)

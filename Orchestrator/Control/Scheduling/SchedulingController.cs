@@ -11,7 +11,7 @@ public sealed class SchedulingController : IController
 
     /// <summary>The size of one transaction of assignments. Batches bound log entries and the work lost to a conflict.
     /// Smaller ones cost more: each lists its nodes and copies the state that it changes.</summary>
-    private const int PartBytes = 4 << 20;
+    private const int BatchBytes = 4 << 20;
 
     /// <summary>The estimated size of an assigned task: IDs, timestamps and a status message.</summary>
     private const int RowBytes = 400;
@@ -22,10 +22,10 @@ public sealed class SchedulingController : IController
     private const int AddressBytes = 90;
 
     /// <summary>A concurrent change to any one node rejects the whole batch.</summary>
-    private const int MaxNodesPerPart = 2000;
+    private const int MaxNodesPerBatch = 2000;
 
     /// <summary>Pending reasons can be long.</summary>
-    private const int MaxReasonsPerPart = 500;
+    private const int MaxReasonsPerBatch = 500;
 
     private readonly Scheduler _scheduler = new() { StackDelay = TimeSpan.FromSeconds(2) };
 
@@ -50,13 +50,13 @@ public sealed class SchedulingController : IController
             _events = WakeEvents.All;
             return [Pending];
         }
-        var isNew = false;
+        var hasNewWork = false;
         foreach (var key in keys)
         {
             if (key.Table == Table.Tasks)
             {
                 var (task, old) = (change.Snapshot.Task(new(key.Key)), before.Task(new(key.Key)));
-                isNew |= SchedulingEvents.StartsWaiting(task, old);
+                hasNewWork |= SchedulingEvents.StartsWaiting(task, old);
                 _events |= SchedulingEvents.OfTask(task, old);
             }
             else
@@ -65,9 +65,9 @@ public sealed class SchedulingController : IController
             if (_decidedOn.Index > before.Index)
                 _events |= SchedulingEvents.Of(key, change.Snapshot, _decidedOn);
             if (SchedulingEvents.IsRelabelled(key, change.Snapshot, before))
-                isNew |= _scheduler.Forget(new ServiceId(key.Key));
+                hasNewWork |= _scheduler.ForceRetry(new ServiceId(key.Key));
         }
-        return isNew || (_events & _scheduler.Awaited) != 0 ? [Pending] : [];
+        return hasNewWork || (_events & _scheduler.Awaited) != 0 ? [Pending] : [];
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)
@@ -78,18 +78,18 @@ public sealed class SchedulingController : IController
         var decision = _scheduler.Decide(
             context.State, context.Now, seed: context.State.Index, _events, usage: context.Usage);
         (_events, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
-        var placed = InParts(decision.Placed).Select(part => Assign(part, context.Now));
+        var placed = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
         var preempted = decision.Preempted.Select(item => Evict(item, RefusalOf(item.For, decision), context.Now));
         var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet();
         var refused = decision.Refused
             .Where(refusal => (refusal.Task.Status.Error != refusal.Reason
                 || refusal.Task.Nomination != refusal.Nomination) && !preemptors.Contains(refusal.Task.Id))
-            .Chunk(MaxReasonsPerPart)
-            .Select(part => StoreReasons(part, context.Now));
+            .Chunk(MaxReasonsPerBatch)
+            .Select(batch => StoreReasons(batch, context.Now));
         return new ControllerDecision([.. placed, .. preempted, .. refused], decision.WakeAt);
     }
 
-    private static IEnumerable<ImmutableArray<Placed>> InParts(ImmutableArray<Placed> placed)
+    private static IEnumerable<ImmutableArray<Placed>> InBatches(ImmutableArray<Placed> placed)
     {
         var (start, bytes) = (0, 0);
         var nodes = new HashSet<Node>(ReferenceEqualityComparer.Instance);
@@ -98,7 +98,7 @@ public sealed class SchedulingController : IController
             bytes += RowBytes + (AttemptBytes * (placed[at].Task.Restart?.Attempts.Length ?? 0))
                 + (AddressBytes * placed[at].Addresses.Length) + (RowBytes * placed[at].Volumes.Length);
             nodes.Add(placed[at].Node);
-            if (bytes < PartBytes && nodes.Count < MaxNodesPerPart && at + 1 < placed.Length)
+            if (bytes < BatchBytes && nodes.Count < MaxNodesPerBatch && at + 1 < placed.Length)
                 continue;
             yield return placed[start..(at + 1)];
             (start, bytes) = (at + 1, 0);
@@ -107,15 +107,15 @@ public sealed class SchedulingController : IController
     }
 
     /// <summary>Requires the nodes to be unchanged, so a node drained or removed meanwhile gets no task.</summary>
-    private static Transaction Assign(ImmutableArray<Placed> part, DateTimeOffset now)
+    private static Transaction Assign(ImmutableArray<Placed> batch, DateTimeOffset now)
     {
         var status = new TaskStatus
         {
             State = TaskState.Assigned, Timestamp = now, Message = "scheduler assigned task to node",
         };
-        var nodes = part.Select(placed => placed.Node).Distinct<Node>(ReferenceEqualityComparer.Instance)
+        var nodes = batch.Select(placed => placed.Node).Distinct<Node>(ReferenceEqualityComparer.Instance)
             .Select(Change.Require);
-        var tasks = part.Select(placed => Change.Update(placed.Task with
+        var tasks = batch.Select(placed => Change.Update(placed.Task with
         {
             NodeId = placed.Node.Id,
             Grant = placed.Grant,
@@ -126,7 +126,7 @@ public sealed class SchedulingController : IController
             Status = status,
         }));
         // If several tasks share a volume, the row with the most slots is the newest.
-        var volumes = part.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
+        var volumes = batch.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
             .GroupBy(volume => volume.Key).Select(rows => VolumeDraft.ChangeOf(rows.MaxBy(row => row.Slots.Length)!));
         return new Transaction { Changes = [.. nodes, .. volumes, .. tasks] };
     }
@@ -140,8 +140,8 @@ public sealed class SchedulingController : IController
     private static Refused RefusalOf(ServiceTask task, SchedulingDecision decision) =>
         decision.Refused.First(refused => refused.Task.Id == task.Id);
 
-    private static Transaction StoreReasons(Refused[] part, DateTimeOffset now) =>
-        new() { Changes = [.. part.Select(refused => WithReason(refused, now))] };
+    private static Transaction StoreReasons(Refused[] batch, DateTimeOffset now) =>
+        new() { Changes = [.. batch.Select(refused => WithReason(refused, now))] };
 
     /// <summary>Keeps the status timestamp, which records since when the task is pending.</summary>
     private static Change WithReason(Refused refused, DateTimeOffset now) => Change.Update(refused.Task with

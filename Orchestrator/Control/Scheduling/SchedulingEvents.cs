@@ -40,7 +40,7 @@ internal static class SchedulingEvents
         var events = Releases(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
         if (!LabelsDiffer(service, old))
             return events;
-        return LevelOf(service) == LevelOf(old) ? events | WakeEvents.TaskPlaced : WakeEvents.All;
+        return PriorityOf(service) == PriorityOf(old) ? events | WakeEvents.TaskPlaced : WakeEvents.All;
     }
 
     /// <summary>Whether the service has released a virtual IP or a cluster-wide port.</summary>
@@ -51,7 +51,7 @@ internal static class SchedulingEvents
                 && (service is null || !GatewayOptions.Domains.IsSet(service.Spec)))
             || old.IngressPorts.Except(service?.IngressPorts ?? []).Any());
 
-    private static int LevelOf(Service? service) => service is null ? 0 : Priority.Of(service.Spec).Level;
+    private static int PriorityOf(Service? service) => service is null ? 0 : Priority.Of(service.Spec).Level;
 
     /// <summary>Whether a service was created, removed, renamed or relabelled. Priority is a label too.</summary>
     public static bool IsRelabelled(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
@@ -84,7 +84,7 @@ internal static class SchedulingEvents
     private static QueueSettings? QueueOf(ChangedKey key, StateSnapshot state) =>
         state.All(StoredKinds.Namespaces).GetValueOrDefault(key.Key)?.Queue;
 
-    private static bool HoldsResources(ServiceTask? task) => task is not null && TaskTable.HoldsNode(task);
+    private static bool HoldsResources(ServiceTask? task) => task is not null && TaskTable.OccupiesNode(task);
 
     private static bool IsPending(ServiceTask? task) => task is not null && TaskTable.IsUnplaced(task);
 
@@ -100,7 +100,7 @@ internal static class SchedulingEvents
         var events = WakeEvents.None;
         if (!Same(current.Resources, previous.Resources) || !Same(current.Reserved, previous.Reserved))
             events |= WakeEvents.Capacity;
-        if (node.IsSchedulable != old.IsSchedulable || QueueShares.IsCounted(node) != QueueShares.IsCounted(old))
+        if (node.IsSchedulable != old.IsSchedulable || QueueShares.AddsCapacity(node) != QueueShares.AddsCapacity(old))
             events |= WakeEvents.Queues;
         if (AttributesDiffer(node, old))
             events |= WakeEvents.NodeLabels;

@@ -27,7 +27,7 @@ public sealed class SchedulingRequest
         var placement = spec.Template.Placement;
         Platforms = placement?.Platforms ?? [];
         MaxReplicasPerNode = placement?.MaxReplicasPerNode ?? 0;
-        Branches = placement is null ? [] : [.. placement.Spread.Select(NodeAttribute.Find).OfType<NodeAttribute>()];
+        SpreadKeys = placement is null ? [] : [.. placement.Spread.Select(NodeAttribute.Find).OfType<NodeAttribute>()];
         Ports = spec.Endpoint is null ? [] : [.. HostPort.Of(spec)];
         Networks = state.NetworksOf(spec);
         EncryptedNetwork = Networks.FirstOrDefault(static network => network.Spec.IsEncrypted);
@@ -44,7 +44,7 @@ public sealed class SchedulingRequest
         // Changing the strategy replaces no tasks, so their revision may name an earlier one.
         Strategy = StrategyOf(current, state);
         Replicas = (int)Math.Min(int.MaxValue, current.Mode.Concurrency);
-        LostNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
+        MissingNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
             !NodeNetworks.Has(attachment.Network)
                 && state.Network(new(attachment.Network))?.IsVisibleIn(spec.Namespace) != true)?.Network;
     }
@@ -98,7 +98,7 @@ public sealed class SchedulingRequest
     public SwarmNetwork? EncryptedNetwork { get; }
 
     /// <summary>The ID of a network that was removed or unshared since the tasks were created, or null.</summary>
-    public string? LostNetwork { get; }
+    public string? MissingNetwork { get; }
 
     /// <summary>The node must support networking, even for node-local networks.</summary>
     public bool UsesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
@@ -116,10 +116,10 @@ public sealed class SchedulingRequest
     public ImmutableArray<Dependency> Dependencies { get; }
 
     /// <summary>The node attributes to spread over, as in Docker's <c>--placement-pref</c>; outermost first.</summary>
-    public ImmutableArray<NodeAttribute> Branches { get; }
+    public ImmutableArray<NodeAttribute> SpreadKeys { get; }
 
-    /// <param name="level">an index into <see cref="Branches"/></param>
-    public string BranchOf(Node node, int level) => Branches[level].ValueOf(node) ?? "";
+    /// <param name="level">an index into <see cref="SpreadKeys"/></param>
+    public string SpreadValueOf(Node node, int level) => SpreadKeys[level].ValueOf(node) ?? "";
 
     public int UnmetSoftCount(Node node)
     {

@@ -21,7 +21,7 @@ internal sealed class SchedulingRun(
     private readonly Dictionary<int, TaskGrant> _grants = [];
     private readonly Dictionary<int, ImmutableArray<NetworkAddress>> _addresses = [];
     private readonly Dictionary<int, ImmutableArray<Volume>> _volumes = [];
-    private Candidate?[] _nodes = [];
+    private Candidate?[] _assigned = [];
     private DateTimeOffset? _wakeAt;
 
     /// <inheritdoc cref="Scheduler.StackDelay"/>
@@ -41,7 +41,7 @@ internal sealed class SchedulingRun(
     /// <summary>If set, collects the tasks that fit nowhere, and the caller decides about preemption.</summary>
     public List<BlockedTasks>? Blocked { get; set; }
 
-    public bool IsPlaced(int at) => _nodes[at] is not null;
+    public bool IsPlaced(int at) => _assigned[at] is not null;
 
     public string? ReasonOf(int at) => _refused.GetValueOrDefault(at);
 
@@ -68,9 +68,9 @@ internal sealed class SchedulingRun(
             return PlaceGroup(tasks, batch);
         var service = batch.Request.Service;
         // Free the retained resources only for replacements that do not wait for a volume.
-        var ready = tasks[batch.From..batch.To].Where(task => task.Restart is not null && Volumes.HoldOf(task) is null)
+        var ready = tasks[batch.From..batch.To].Where(task => task.Restart is not null && Volumes.BlockerOf(task) is null)
             .Select(task => task.Id).ToHashSet();
-        Retained.LendTo(service, task => task.ServiceId == service ? ready.Contains(task.Id) : ready.Count > 0);
+        Retained.ReleaseFor(service, task => task.ServiceId == service ? ready.Contains(task.Id) : ready.Count > 0);
         var wakes = PlaceGroup(tasks, batch);
         // Retained resources become free without the end of a task.
         return wakes.HasFlag(WakeEvents.TaskEnds) ? wakes | WakeEvents.TaskPlaced | WakeEvents.Volumes : wakes;
@@ -78,35 +78,35 @@ internal sealed class SchedulingRun(
 
     private WakeEvents PlaceGroup(ServiceTask[] tasks, TaskGroup batch)
     {
-        Array.Resize(ref _nodes, tasks.Length);
+        Array.Resize(ref _assigned, tasks.Length);
         var needed = batch.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(batch.Request);
         var group = batch.IsWholeService
             ? new GroupNodes(batch.Request, _table, _colocation, networks)
             : GroupFor(batch.Request);
         if (tasks[batch.From].PinnedNode is not null)
             return PlaceEachOnItsNode(tasks, batch, group, needed);
-        for (var at = batch.From - batch.Earlier; at < batch.To; at++)
-            if (NodeOfOutgoing(tasks[at]) is { } node)
+        for (var at = batch.From - batch.SliceOffset; at < batch.To; at++)
+            if (NodeOfReplaced(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
         if (Volumes.AppliesTo(batch.Request.Service, batch.Request.Spec))
-            return PlaceWithData(tasks, batch, group, needed);
+            return PlaceWithVolumes(tasks, batch, group, needed);
         var placeNext = PlacementOf(group, batch);
         for (var next = batch.From; next < batch.To; next++)
         {
-            if (IsPossible(group) && placeNext() is { } node)
+            if (PassesClusterFilters(group) && placeNext() is { } node)
             {
-                Record(tasks, next, node, group, needed);
+                Assign(tasks, next, node, group, needed);
                 continue;
             }
             var reason = RefusalReason.Of(group, _table);
-            Block(tasks, [.. Enumerable.Range(next, batch.To - next)], batch.Priority, group, reason.Text);
+            RefuseOrPreempt(tasks, [.. Enumerable.Range(next, batch.To - next)], batch.Priority, group, reason.Text);
             return reason.Wakes;
         }
         return WakeEvents.None;
     }
 
     /// <summary>Tasks whose volumes tie them to a node go first, so that the others spread around them.</summary>
-    private WakeEvents PlaceWithData(
+    private WakeEvents PlaceWithVolumes(
         ServiceTask[] tasks, TaskGroup batch, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {
         if (Volumes.HasNewVolume(tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
@@ -114,7 +114,7 @@ internal sealed class SchedulingRun(
         var wakes = WakeEvents.None;
         var unplaced = new List<int>();
         for (var at = batch.From; at < batch.To; at++)
-            if (!DecideByData(tasks, at, batch.Priority, group, needed, ref wakes))
+            if (!DecideByVolumes(tasks, at, batch.Priority, group, needed, ref wakes))
                 unplaced.Add(at);
         if (unplaced.Count == 0)
             return wakes;
@@ -123,25 +123,25 @@ internal sealed class SchedulingRun(
         foreach (var at in unplaced)
             if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
                 bound.Add(at); // a task placed in this loop has tied their shared volume to its node
-            else if (refused.Count == 0 && IsPossible(group) && placeNext() is { } node)
-                Record(tasks, at, node, group, needed);
+            else if (refused.Count == 0 && PassesClusterFilters(group) && placeNext() is { } node)
+                Assign(tasks, at, node, group, needed);
             else
                 refused.Add(at);
         if (refused.Count > 0)
         {
             var reason = RefusalReason.Of(group, _table);
             wakes |= reason.Wakes | WakeEvents.Volumes;
-            Block(tasks, [.. refused], batch.Priority, group, reason.Text);
+            RefuseOrPreempt(tasks, [.. refused], batch.Priority, group, reason.Text);
         }
         foreach (var at in bound)
-            DecideByData(tasks, at, batch.Priority, group, needed, ref wakes);
+            DecideByVolumes(tasks, at, batch.Priority, group, needed, ref wakes);
         return wakes;
     }
 
     /// <summary>Places the task on a node that has its volumes. If none accepts it, the task waits for a required node,
     /// but for a merely preferred node only if that will be free soon.</summary>
     /// <returns>false if the task may go to any node</returns>
-    private bool DecideByData(
+    private bool DecideByVolumes(
         ServiceTask[] tasks, int at, Priority priority, GroupNodes group, IReadOnlySet<ServiceId>? needed,
         ref WakeEvents wakes)
     {
@@ -151,14 +151,14 @@ internal sealed class SchedulingRun(
         {
             _table.Journal.Add(best.Index);
             group.Place(best);
-            Record(tasks, at, best, group, needed);
+            Assign(tasks, at, best, group, needed);
         }
         else if (!data.Required.IsEmpty)
         {
             var reason = data.Refusal(group, _table);
             wakes |= reason.Wakes;
             if (nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only)
-                Block(tasks, [at], priority, group, reason.Text, only);
+                RefuseOrPreempt(tasks, [at], priority, group, reason.Text, only);
             else
                 _refused.Add(at, reason.Text);
         }
@@ -168,21 +168,21 @@ internal sealed class SchedulingRun(
             _refused.Add(at, RefusalReason.ForPinnedTask(group, last).Text);
         }
         group.Data = DataLocation.Anywhere;
-        return _nodes[at] is not null || _refused.ContainsKey(at);
+        return _assigned[at] is not null || _refused.ContainsKey(at);
     }
 
     /// <summary>The node passes all filters, except those waived so that a task can restart next to its data.</summary>
     private bool Accepts(Candidate node, ServiceTask task, GroupNodes group) =>
-        NodeFilters.All.FirstRefusal(group, node) is not { } refusal
-        || (IsWaivedOnReturn(refusal) && VolumeDrains.MayReturn(state, node.Node, task)
-            && NodeFilters.All.RemoveAll(IsWaivedOnReturn).PassAll(group, node));
+        NodeFilters.All.FirstFailing(group, node) is not { } refusal
+        || (IsWaivable(refusal) && VolumeDrains.MayPlaceOn(state, node.Node, task)
+            && NodeFilters.All.RemoveAll(IsWaivable).PassAll(group, node));
 
-    private static bool IsWaivedOnReturn(NodeFilter filter) => filter.Name is "ready" or "disk";
+    private static bool IsWaivable(NodeFilter filter) => filter.Name is "ready" or "disk";
 
     /// <summary>The slot's last node has only missed a heartbeat, or is blocked only by the slot's old task.</summary>
     private bool IsFreeSoon(Candidate node, ServiceTask task, GroupNodes group)
     {
-        if (Volumes.LastRunOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
+        if (Volumes.LastTaskOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
             return false;
         if (node.Node.Status.State == NodeState.Unknown)
             return true;
@@ -207,18 +207,18 @@ internal sealed class SchedulingRun(
         var wakes = WakeEvents.None;
         for (var next = batch.From; next < batch.To; next++)
         {
-            if (Volumes.HoldOf(tasks[next]) is { } held) // waits for a backup, restore, move or node report
+            if (Volumes.BlockerOf(tasks[next]) is { } held) // waits for a backup, restore, move or node report
             {
                 wakes |= WakeEvents.Volumes;
                 _refused.Add(next, held.Refusal(group, _table).Text);
                 continue;
             }
             var node = _table.Find(tasks[next].PinnedNode!.Value.Value);
-            if (node is not null && NodeFilters.All.FirstRefusal(group, node) is null)
+            if (node is not null && NodeFilters.All.FirstFailing(group, node) is null)
             {
                 _table.Journal.Add(node.Index);
                 group.Place(node);
-                Record(tasks, next, node, group, needed);
+                Assign(tasks, next, node, group, needed);
                 continue;
             }
             var reason = RefusalReason.ForPinnedTask(group, node);
@@ -227,16 +227,16 @@ internal sealed class SchedulingRun(
             if (node is null)
                 _refused.Add(next, reason.Text);
             else
-                Block(tasks, [next], batch.Priority, group, reason.Text, node);
+                RefuseOrPreempt(tasks, [next], batch.Priority, group, reason.Text, node);
         }
         return wakes;
     }
 
     /// <param name="needed">the services that the group depends on; null if none</param>
-    private void Record(
+    private void Assign(
         ServiceTask[] tasks, int at, Candidate node, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {
-        _nodes[at] = node;
+        _assigned[at] = node;
         Retained.MarkPlaced(tasks[at]);
         if (group.LastGrant is { } grant)
             _grants.Add(at, grant);
@@ -249,18 +249,18 @@ internal sealed class SchedulingRun(
         _colocation.Placed.Add(tasks[at], node.Index);
     }
 
-    private bool IsPossible(GroupNodes group) =>
+    private bool PassesClusterFilters(GroupNodes group) =>
         _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
 
     /// <summary>Refuses tasks that fit nowhere, and preempts others for them if they may.</summary>
     /// <param name="only">the node that they must go to; null for any</param>
-    private void Block(
+    private void RefuseOrPreempt(
         ServiceTask[] tasks, int[] indexes, Priority priority, GroupNodes group, string reason,
         Candidate? only = null)
     {
         foreach (var at in indexes)
             _refused.Add(at, reason);
-        if ((Blocked is null && !priority.MayEvict) || !IsPossible(group))
+        if ((Blocked is null && !priority.MayEvict) || !PassesClusterFilters(group))
             return;
         var preemptor = new Preemptor(group, priority, _colocation.NeededBy(group.Request))
         {
@@ -276,11 +276,11 @@ internal sealed class SchedulingRun(
 
     public SchedulingDecision ToDecision(ServiceTask[] tasks)
     {
-        Array.Resize(ref _nodes, tasks.Length); // when nothing was tried it is still empty
+        Array.Resize(ref _assigned, tasks.Length); // when nothing was tried it is still empty
         var placed = ImmutableArray.CreateBuilder<Placed>(tasks.Length);
         var refused = ImmutableArray.CreateBuilder<Refused>(_refused.Count);
         for (var at = 0; at < tasks.Length; at++)
-            if (_nodes[at] is { } node)
+            if (_assigned[at] is { } node)
                 placed.Add(new Placed(tasks[at], node.Node, _grants.GetValueOrDefault(at))
                 {
                     Addresses = _addresses.GetValueOrDefault(at, []),
@@ -300,17 +300,17 @@ internal sealed class SchedulingRun(
     /// <summary>The group's per-node state, including this run's placements and the capacity kept for it.</summary>
     public GroupNodes GroupFor(SchedulingRequest request)
     {
-        var group = new GroupNodes(request, _table, _colocation, networks).Read(state, now);
+        var group = new GroupNodes(request, _table, _colocation, networks).LoadFromState(state, now);
         foreach (var (_, node) in _colocation.Placed.Of(request.Service))
             group.AddTasks(_table[node].Node.Key, 1);
         _preemptions.AddClaimsTo(group);
-        Retained.AddClaimsTo(group);
+        Retained.CountTasksIn(group);
         return group;
     }
 
     /// <summary>The node of the task that this one replaces in a move or an update. Spreading ignores that task, or an
     /// update could leave all replicas on one node.</summary>
-    private NodeId? NodeOfOutgoing(ServiceTask task)
+    private NodeId? NodeOfReplaced(ServiceTask task)
     {
         var old = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
         if (old is null || !old.Status.State.HoldsResources())
@@ -321,7 +321,7 @@ internal sealed class SchedulingRun(
     private Func<Candidate?> PlacementOf(GroupNodes group, TaskGroup batch)
     {
         if (group.Request.Strategy == SchedulingStrategy.Random)
-            return new RandomPlacement(group, _table, seed + ((ulong)batch.Earlier << 32)).PlaceNext;
+            return new RandomPlacement(group, _table, seed + ((ulong)batch.SliceOffset << 32)).PlaceNext;
         return new RankedPlacement(group, pools.For(group), _table).PlaceNext;
     }
 }

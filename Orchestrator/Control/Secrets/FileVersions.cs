@@ -31,19 +31,19 @@ public static class FileVersions
         [
             // Service updates come first: they may require the current version before it is marked as replaced.
             .. older.SelectMany(file => ServiceFiles.UsersOf(state, file)).DistinctBy(service => service.Id)
-                .SelectMany(service => UpdateUser(state, service, older, next.Id, now)),
+                .SelectMany(service => UpdateService(state, service, older, next.Id, now)),
             Change.Update(current with { IsReplaced = true, Meta = current.Meta.Touched(now) }),
             Change.Create(next with { Meta = ObjectMeta.New(now), Number = current.Number + 1 }),
             .. DeleteUnused(state, older.Skip(KeptVersions - 1), deleted: []),
         ];
     }
 
-    private static IEnumerable<Change> UpdateUser(
+    private static IEnumerable<Change> UpdateService(
         StateSnapshot state, Service service, TaskFile[] older, FileId next, DateTimeOffset now)
     {
         // Rotation does not affect addresses or ports, so it needs no allocation and cannot be rejected.
         return SpecReferences.FilesOf(service.Spec).Any(IsRotated)
-            ? Revisions.Next(state, service, service with
+            ? Revisions.AddNext(state, service, service with
             {
                 Spec = ServiceFiles.MapReferences(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
             }, UpdateState.Updating, Revisions.InProgress, now)
@@ -75,7 +75,7 @@ public static class FileVersions
         TaskFile[] old = [.. files];
         if (old.Length == 0)
             return [];
-        var named = new InUse(state).RetainedFiles(deleted).ToHashSet();
-        return old.Where(file => !named.Contains(file.Id)).Select(Change.Delete);
+        var referenced = new InUse(state).RetainedFiles(deleted).ToHashSet();
+        return old.Where(file => !referenced.Contains(file.Id)).Select(Change.Delete);
     }
 }

@@ -17,7 +17,7 @@ public sealed class BlockedStops(StateSnapshot state)
             return null;
         var needsUpdate = service.UpdateStatus is { IsInProgress: true } && task.Revision != service.TemplateRevision;
         var unmet = UnfitTasks.UnmetConstraint(state, task);
-        if (unmet is not null && UnfitTasks.StaysForBudget(state, task))
+        if (unmet is not null && UnfitTasks.IsKeptByBudget(state, task))
             return $"{unmet}; the task stays, because no other node can run it and its service has a budget";
         if (!needsUpdate && unmet is null && task.Eviction is not { IsGraceful: true })
             return null;
@@ -37,7 +37,7 @@ public sealed class BlockedStops(StateSnapshot state)
             return StopCause.Update; // the spec of a global service now excludes the task's node
         var (progress, successors) = RolloutOf(service);
         var replacementLacksNode =
-            successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsRefused(next);
+            successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.FitsNoNode(next);
         return progress.StopsFirst(task) || replacementLacksNode ? progress.CauseOf(task) : null;
     }
 

@@ -12,7 +12,7 @@ internal static class CanaryScaling
 
     /// <param name="tasks">all tasks desired to run, in the order in which their slots would usually be removed</param>
     /// <param name="replicas">at least 1</param>
-    public static HashSet<int> Surplus(Service service, IEnumerable<ServiceTask> tasks, int replicas)
+    public static HashSet<int> SlotsToRemove(Service service, IEnumerable<ServiceTask> tasks, int replicas)
     {
         // Each order lists the slots to keep first. Ties keep this base order: serving slots, then the usual order.
         var slots = tasks.GroupBy(task => task.Slot).Reverse()

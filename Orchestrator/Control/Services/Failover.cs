@@ -21,7 +21,7 @@ internal static class Failover
         {
             var isTakenOver = others[slot.Key].Any(other => HasTakenOver(progress, other));
             foreach (var task in slot)
-                if (!isTakenOver && MayReturn(plan, task))
+                if (!isTakenOver && MayKeepUntilReplaced(plan, task))
                     plan.SetAside(task);
                 else
                     plan.TryStop(task, StopCause.NodeLost);
@@ -29,7 +29,7 @@ internal static class Failover
                 continue;
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
             plan.BumpVersion(newest); // so that the store accepts only one replacement
-            Replacement.CreateFor(plan, progress, newest, Replacement.Move(newest, plan.Now));
+            Replacement.CreateFor(plan, progress, newest, Replacement.MoveRecord(newest, plan.Now));
         }
     }
 
@@ -43,7 +43,7 @@ internal static class Failover
         || (task.Status.State == TaskState.Starting && progress.IsSingleWriter(task));
 
     /// <summary>Excludes an exclusive (at-most-one) task: it is replaced only after its node has stopped it.</summary>
-    private static bool MayReturn(TaskPlan plan, ServiceTask task) =>
+    private static bool MayKeepUntilReplaced(TaskPlan plan, ServiceTask task) =>
         task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
         && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }
         && (!NodeFitness.IsDrained(plan.State, task) || NodeFitness.WaitsForBudget(plan, task))

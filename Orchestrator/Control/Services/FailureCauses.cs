@@ -14,10 +14,10 @@ public static class FailureCauses
         {
             if (!seen.Add(service.Id))
                 continue;
-            var failures = Unresolved(state, service, now).Concat(OfUpdateOrRun(state, service));
+            var failures = OfFailingSlots(state, service, now).Concat(OfUpdateOrRun(state, service));
             if (failures.MaxBy(task => task.Meta.UpdatedAt) is { } latest)
                 yield return latest;
-            foreach (var other in Awaited(state, service))
+            foreach (var other in AwaitedServices(state, service))
                 pending.Enqueue(other);
         }
     }
@@ -32,7 +32,7 @@ public static class FailureCauses
         task.Status.Details.Container is { Length: > 0 } name ? name : null;
 
     /// <summary>Failed tasks of the current spec and job run, in slots (replicas) that have not recovered.</summary>
-    private static IEnumerable<ServiceTask> Unresolved(StateSnapshot state, Service service, DateTimeOffset now)
+    private static IEnumerable<ServiceTask> OfFailingSlots(StateSnapshot state, Service service, DateTimeOffset now)
     {
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete))
@@ -68,9 +68,9 @@ public static class FailureCauses
         || (task.Status.State == TaskState.Complete
             && Restarts.Next(task, Restarts.PolicyFor(state, task)) is not null);
 
-    private static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
+    private static IEnumerable<Service> AwaitedServices(StateSnapshot state, Service service) =>
         StartGate.ReasonToWait(state, service) is null
-            ? UpdateGate.Awaited(state, service)
+            ? UpdateGate.AwaitedJobs(state, service)
             : ServiceOptions.DependsOn.Of(service.Spec)
                 .Select(dependency => state.In(service.Namespace).ResolveService(dependency.Service)).OfType<Service>();
 }

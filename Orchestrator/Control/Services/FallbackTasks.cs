@@ -20,7 +20,7 @@ public sealed class FallbackTasks
         if (!MinReadyPeriods.UsesFallbacks(plan.State, service))
             return null;
         var isNew = ServingByVersion(plan.Active, service);
-        if (!IsUnproven(isNew))
+        if (!IsAwaitingMinReady(isNew))
             return null;
         var oldSlots = isNew[false].Select(task => task.SlotKey).ToHashSet();
         return new FallbackTasks(
@@ -46,14 +46,14 @@ public sealed class FallbackTasks
         if (service.UpdateStatus is not { State: UpdateState.Updating or UpdateState.Paused })
             return [];
         var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
-        return IsUnproven(isNew) ? [.. isNew[true].Select(task => task.Id)] : [];
+        return IsAwaitingMinReady(isNew) ? [.. isNew[true].Select(task => task.Id)] : [];
     }
 
     /// <summary>Whether the update may move past this slot. Limits the extra tasks to twice the parallelism.</summary>
     public bool AllowsNextSlot(TaskSlot slot) => _extraSlots.Contains(slot);
 
     /// <summary>Old tasks still serve, and no new task has completed its min-ready period.</summary>
-    private static bool IsUnproven(ILookup<bool, ServiceTask> isNew) =>
+    private static bool IsAwaitingMinReady(ILookup<bool, ServiceTask> isNew) =>
         isNew[false].Any() && isNew[true].All(task => task.Status.AwaitsMinReady);
 
     /// <returns>the serving tasks: those of the newest template under the key true, older ones under false</returns>

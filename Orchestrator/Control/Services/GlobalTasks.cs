@@ -12,12 +12,12 @@ namespace Orchestrator.Control.Services;
 internal static class GlobalTasks
 {
     /// <param name="run">the job's run number; 0 for a service</param>
-    /// <param name="template">the revision for new tasks; its constraints apply to all tasks</param>
-    public static void Apply(TaskPlan plan, ServiceId service, ulong run, ulong template)
+    /// <param name="revision">the revision for new tasks; its constraints apply to all tasks</param>
+    public static void Apply(TaskPlan plan, ServiceId service, ulong run, ulong revision)
     {
-        var spec = plan.State.Revision(service, template)!.Spec;
+        var spec = plan.State.Revision(service, revision)!.Spec;
         StopIneligible(plan, run, spec);
-        Fill(plan, run, template, spec);
+        CreateMissing(plan, run, revision, spec);
     }
 
     /// <summary>Whether the run's task has finished on every eligible node, with any outcome.</summary>
@@ -44,14 +44,14 @@ internal static class GlobalTasks
         var excluded = plan.Active.Where(task => ExclusionOf(state, task, spec) is not null).ToList();
         if (excluded.Count == 0)
             return;
-        var hasNode = HasNodeFor(state, service.Id, spec);
+        var hasEligibleNode = HasEligibleNode(state, service.Id, spec);
         // ReasonToHoldUpdate does not cover the case in which the previous revision matches no node either.
-        var mayUpdate = hasNode || progress.Policy.FailureAction == FailureAction.Continue;
+        var mayUpdate = hasEligibleNode || progress.Policy.FailureAction == FailureAction.Continue;
         // The disruption budget counts a new task as unavailable only once it is stored, so evictions wait until then.
-        var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldWriter(task));
+        var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldTask(task));
         var isUpdating = plan.Active.Except(excluded)
-            .Any(task => progress.IsUpdating(task) && !WaitsForOldWriter(task));
-        var allowance =
+            .Any(task => progress.IsUpdating(task) && !WaitsForOldTask(task));
+        var stopsLeft =
             isUpdating ? 0 : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
         {
@@ -64,15 +64,15 @@ internal static class GlobalTasks
             if (hasNodeChanged)
             {
                 // With a disruption budget, the task keeps running until some node is eligible.
-                if (hasNode || !hasBudget)
+                if (hasEligibleNode || !hasBudget)
                     plan.TryEvict(task, StopCause.Constraints, reason);
             }
-            else if (mayUpdate && allowance > 0 && plan.TryEvict(task, StopCause.Update, reason))
-                allowance--;
+            else if (mayUpdate && stopsLeft > 0 && plan.TryEvict(task, StopCause.Update, reason))
+                stopsLeft--;
         }
 
         // Nodes may share storage, so a task with writable mounts may have to wait until the old task has stopped.
-        bool WaitsForOldWriter(ServiceTask task) =>
+        bool WaitsForOldTask(ServiceTask task) =>
             task is { MayStart: false, Restart: null } && progress.IsSingleWriter(task);
     }
 
@@ -87,7 +87,7 @@ internal static class GlobalTasks
             return null;
         var excluded = state.Nodes.Values.FirstOrDefault(
             node => !PlacementFit.Allows(node, service.Spec) && PlacementFit.RejectionOf(node, before) is null);
-        return excluded is null || HasNodeFor(state, service.Id, service.Spec)
+        return excluded is null || HasEligibleNode(state, service.Id, service.Spec)
             ? null
             : $"no available node meets the new constraints: {PlacementFit.RejectionOf(excluded, service.Spec)}";
     }
@@ -100,7 +100,7 @@ internal static class GlobalTasks
             : null;
 
     /// <summary>Whether any node suits the spec. A paused or full node counts if it runs the service's task.</summary>
-    public static bool HasNodeFor(StateSnapshot state, ServiceId service, ServiceSpec spec)
+    public static bool HasEligibleNode(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var running = state.TasksOf(service).Values
             .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running })
@@ -134,7 +134,7 @@ internal static class GlobalTasks
         }
     }
 
-    private static void Fill(TaskPlan plan, ulong run, ulong template, ServiceSpec spec)
+    private static void CreateMissing(TaskPlan plan, ulong run, ulong revision, ServiceSpec spec)
     {
         var covered = plan.Active.Select(task => task.SlotKey).Concat(plan.CompletedSlots).ToHashSet();
         var missing = from node in plan.State.Nodes.Values
@@ -142,6 +142,6 @@ internal static class GlobalTasks
                       where !covered.Contains(slot) && node.IsSchedulable
                           && PlacementFit.RejectionOf(node, spec) is null
                       select slot;
-        Replacement.Fill(plan, missing.Take(Scaling.MaxNewTasks), template);
+        Replacement.Fill(plan, missing.Take(Scaling.MaxNewTasks), revision);
     }
 }

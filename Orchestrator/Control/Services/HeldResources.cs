@@ -17,7 +17,7 @@ internal static class HeldResources
     public static IReadOnlyList<ServiceTask> BlockingTasks(
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
-        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && HasRefusedSuccessor(old)).ToList();
+        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && SuccessorFitsNoNode(old)).ToList();
         // Start-first is overridden only as a last resort.
         if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
             blocking.RemoveAll(old => !progress.StopsFirst(old));
@@ -32,13 +32,13 @@ internal static class HeldResources
 
         ServiceTask? SuccessorOf(ServiceTask old) => successors.GetValueOrDefault(progress.SlotOf(old));
 
-        bool HasRefusedSuccessor(ServiceTask old) => SuccessorOf(old) is { } successor && IsRefused(successor);
+        bool SuccessorFitsNoNode(ServiceTask old) => SuccessorOf(old) is { } successor && FitsNoNode(successor);
 
         ServiceTask[] BlockedSuccessors() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
 
         // Another slot may be about to free enough resources, or a successor already fits.
         bool MayResolveByItself() => IsAnyStopping(plan)
-            || leaving.Any(old => IsStarting(SuccessorOf(old)))
+            || leaving.Any(old => IsPlaced(SuccessorOf(old)))
             || Placeable(plan, BlockedSuccessors(), stopped: []).Count > 0;
     }
 
@@ -49,7 +49,7 @@ internal static class HeldResources
     public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving)
     {
         var occupied = leaving.Select(task => task.SlotKey).ToHashSet();
-        ServiceTask[] waiting = [.. plan.Active.Where(task => IsRefused(task) && !occupied.Contains(task.SlotKey))];
+        ServiceTask[] waiting = [.. plan.Active.Where(task => FitsNoNode(task) && !occupied.Contains(task.SlotKey))];
         if (waiting.Length == 0 || IsAnyStopping(plan) || Placeable(plan, waiting, stopped: []).Count > 0)
             return [];
         var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: leaving.Where(progress.IsOutdated)).Count > 0;
@@ -57,7 +57,7 @@ internal static class HeldResources
     }
 
     /// <summary>Unschedulable, in Kubernetes' terms: the scheduler has tried the task, and found no node.</summary>
-    public static bool IsRefused(ServiceTask task) =>
+    public static bool FitsNoNode(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 
     /// <summary>The task holds resources, and may be stopped before its successor runs.</summary>
@@ -66,7 +66,7 @@ internal static class HeldResources
         && (progress.CauseOf(old) is StopCause.Update or StopCause.Constraints
             || progress.StopsFirst(old) || NodeFitness.IsDrained(plan.State, old));
 
-    private static bool IsStarting(ServiceTask? task) => task is not null && task.Status.State.HoldsResources();
+    private static bool IsPlaced(ServiceTask? task) => task is not null && task.Status.State.HoldsResources();
 
     private static bool IsAnyStopping(TaskPlan plan) =>
         plan.Tasks.Any(task => RollingUpdate.IsStopping(plan.State, task));

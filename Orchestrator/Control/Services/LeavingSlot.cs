@@ -52,7 +52,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
         if (leaving.Length == 0)
             return [];
         var successors = progress.Successors();
-        var blocking = plan.WaitsFor is null
+        var blocking = plan.WaitReason is null
             ? HeldResources.BlockingTasks(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
             : [];
         LeavingSlot[] slots =

@@ -41,7 +41,7 @@ internal static class Reaper
     }
 
     /// <summary>An unplaced replacement needs the old task: to take its resources, or for memory pressure.</summary>
-    /// <remarks><see cref="VolumeDrains.MayReturn"/> and the scheduler's memory pressure filter read it.</remarks>
+    /// <remarks><see cref="VolumeDrains.MayPlaceOn"/> and the scheduler's memory pressure filter read it.</remarks>
     private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> active) =>
         active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)

@@ -18,12 +18,12 @@ public static class RemovalOrder
     /// <summary>Added to a task's grace period. A task that takes longer to stop is hung.</summary>
     internal static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(30);
 
-    internal static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+    internal static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
-    public static ImmutableArray<Change> Begin(StateSnapshot state, Service service, DateTimeOffset now)
+    public static ImmutableArray<Change> RemovalChanges(StateSnapshot state, Service service, DateTimeOffset now)
     {
         if (state.Format < Formats.Version05 || state.Revision(service.Id, service.Revision) is not { } last
-            || !Dependents.RevisionsOf(state, last).Any(dependent => Awaits(state, last, dependent, now, now)))
+            || !Dependents.RevisionsOf(state, last).Any(dependent => WaitsFor(state, last, dependent, now, now)))
             return [Change.Delete(service)];
         var stop = new DeferredStop { RemovedAt = now };
         if (HasReachableTask(state, service.Id))
@@ -37,8 +37,8 @@ public static class RemovalOrder
 
     /// <summary>Whether the running tasks of the removed service keep running for now.</summary>
     public static bool MustWait(StateSnapshot state, ServiceRevision last, DateTimeOffset now) =>
-        last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < Limit && !IsReplaced(state, last)
-        && Dependents.RevisionsOf(state, last).Any(dependent => Awaits(state, last, dependent, stop.RemovedAt, now));
+        last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < MaxWait && !IsReplaced(state, last)
+        && Dependents.RevisionsOf(state, last).Any(dependent => WaitsFor(state, last, dependent, stop.RemovedAt, now));
 
     /// <summary>The ids of the removed services whose stop is deferred.</summary>
     public static IEnumerable<string> Waiting(StateSnapshot state) => state.ByService.Count == state.Services.Count
@@ -72,7 +72,7 @@ public static class RemovalOrder
         state.In(last.Spec.Namespace).ServiceNamed(last.Spec.Name) is not null;
 
     /// <summary>Waits briefly for a dependent's removal, and after that until its tasks have stopped.</summary>
-    private static bool Awaits(
+    private static bool WaitsFor(
         StateSnapshot state, ServiceRevision last, ServiceRevision dependent, DateTimeOffset since, DateTimeOffset now)
     {
         if (state.Service(dependent.ServiceId) is not null)

@@ -14,36 +14,36 @@ internal static class Replacement
         foreach (var task in plan.Active)
         {
             var hasSuccessor = progress.IsLeaving(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
-                && !progress.OutlastsRetry(task, next);
+                && !progress.RestartsDuringRetry(task, next);
             if (task.Status.State.IsTerminal())
             {
                 if (hasSuccessor)
                     plan.Retire(task);
                 else
-                    AfterEnd(plan, progress, task);
+                    ReplaceEnded(plan, progress, task);
             }
             else if (progress.IsAbandonedTask(task))
             {
                 // The update has failed. The slot returns to the previous template, without the failed one's delay.
                 if (plan.TryStop(task, StopCause.Update))
-                    CreateFor(plan, progress, task, Move(task, plan.Now) with { NotBefore = plan.Now });
+                    CreateFor(plan, progress, task, MoveRecord(task, plan.Now) with { NotBefore = plan.Now });
             }
             else if (NodeFitness.MustLeave(plan, task))
             {
                 var cause = NodeFitness.IsLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
                 if (plan.TryStop(task, cause) && !hasSuccessor)
-                    CreateFor(plan, progress, task, Move(task, plan.Now));
+                    CreateFor(plan, progress, task, MoveRecord(task, plan.Now));
             }
             else if (task.Eviction is { IsGraceful: false })
-                Replace(plan, progress, task, Move(task, plan.Now));
+                Replace(plan, progress, task, MoveRecord(task, plan.Now));
         }
     }
 
     /// <summary>Only the restart policy restarts a finished task, regardless of its node's state.</summary>
-    private static void AfterEnd(TaskPlan plan, UpdateProgress progress, ServiceTask task)
+    private static void ReplaceEnded(TaskPlan plan, UpdateProgress progress, ServiceTask task)
     {
         if (task.Status.State == TaskState.Orphaned)
-            Replace(plan, progress, task, Move(task, plan.Now));
+            Replace(plan, progress, task, MoveRecord(task, plan.Now));
         else if (Restarts.Next(task, Restarts.PolicyFor(plan.State, task)) is { } restart)
             Restart(plan, progress, task, restart);
     }
@@ -52,7 +52,7 @@ internal static class Replacement
     {
         // A different template did not cause this failure, so it skips the restart delay.
         if (NodeFitness.MustLeave(plan, task) || progress.TemplateFor(task) != task.Revision)
-            Replace(plan, progress, task, Move(task, plan.Now));
+            Replace(plan, progress, task, MoveRecord(task, plan.Now));
         else if (task.Status.State == TaskState.Rejected && restart.NotBefore > plan.Now)
             // A replacement would be prepared and rejected immediately, so its creation is delayed instead.
             plan.WakeAt(restart.NotBefore);
@@ -67,11 +67,11 @@ internal static class Replacement
             .ToLookup(task => task.SlotKey);
         foreach (var slot in slots)
             plan.Create(
-                slot, template, stopping[slot].FirstOrDefault() is { } former ? Move(former, plan.Now) : null);
+                slot, template, stopping[slot].FirstOrDefault() is { } former ? MoveRecord(former, plan.Now) : null);
     }
 
     /// <summary>The record for a replacement without a failure: adds no delay and keeps the failure history.</summary>
-    internal static RestartRecord Move(ServiceTask task, DateTimeOffset now) => new()
+    internal static RestartRecord MoveRecord(ServiceTask task, DateTimeOffset now) => new()
     {
         Replaces = task.Id,
         // A pending restart delay carries over.

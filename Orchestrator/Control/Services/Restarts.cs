@@ -11,7 +11,7 @@ public static class Restarts
     /// <summary>The initial backoff for a restart delay of zero: the wait before the second restart.</summary>
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan MinAfterSuccess = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The task has finished and will not be restarted.</summary>
     public static bool IsFinal(StateSnapshot state, ServiceTask task) =>
@@ -48,7 +48,7 @@ public static class Restarts
             return null;
         var delay = policy?.Delay ?? Defaults.RestartDelay;
         var failures = succeeded ? 0 : ConsecutiveFailures(ended);
-        var wait = succeeded ? AfterSuccess(delay) : Delay(delay, IsBounded(policy) ? 1 : failures, ended.Id);
+        var wait = succeeded ? AfterSuccess(delay) : Delay(delay, HasWindowedLimit(policy) ? 1 : failures, ended.Id);
         return new RestartRecord
         {
             Replaces = ended.Id,
@@ -65,8 +65,8 @@ public static class Restarts
     /// <summary>Not a failure: no attempt, no backoff. A minimum interval avoids a loop in a host shutdown.</summary>
     private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
     {
-        var isRepeated = end < (ended.RunningSince ?? end) + MinAfterSuccess;
-        var moved = Replacement.Move(ended, isRepeated ? end + MinAfterSuccess : end);
+        var isRepeated = end < (ended.RunningSince ?? end) + MinInterval;
+        var moved = Replacement.MoveRecord(ended, isRepeated ? end + MinInterval : end);
         return moved with
         {
             Failures = RanStably(ended) ? 0 : moved.Failures,
@@ -75,10 +75,10 @@ public static class Restarts
     }
 
     /// <summary>Enforces a minimum delay, so that a task that exits at once does not cause a busy loop.</summary>
-    private static TimeSpan AfterSuccess(TimeSpan delay) => delay > MinAfterSuccess ? delay : MinAfterSuccess;
+    private static TimeSpan AfterSuccess(TimeSpan delay) => delay > MinInterval ? delay : MinInterval;
 
     /// <summary>Such a policy gets no backoff, because slower restarts might never reach its attempt limit.</summary>
-    private static bool IsBounded(RestartPolicy? policy) =>
+    private static bool HasWindowedLimit(RestartPolicy? policy) =>
         policy is { MaxAttempts: > 0, Window: { } window } && window > TimeSpan.Zero;
 
     /// <summary>

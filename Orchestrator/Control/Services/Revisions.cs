@@ -44,7 +44,7 @@ public static class Revisions
     /// <param name="next">a copy of <paramref name="old"/> with the new spec and its allocations</param>
     /// <param name="updateState">the update or rollback to start, with the message, if any task is outdated</param>
     /// <param name="isDeployment">a stack deployment: resumes a failed update, and never promotes a canary</param>
-    public static IEnumerable<Change> Next(
+    public static IEnumerable<Change> AddNext(
         StateSnapshot state, Service old, Service next, UpdateState updateState, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
@@ -118,7 +118,7 @@ public static class Revisions
     }
 
     /// <summary>Deletes revisions that are not recent, not a rollback target, and not used by a task.</summary>
-    public static IEnumerable<Change> Expired(ReconcileContext context, Service service)
+    public static IEnumerable<Change> PruneHistory(ReconcileContext context, Service service)
     {
         var stored = context.State.RevisionsOf(service.Id).ToArray();
         if (stored.Length <= KeptRevisions)
@@ -175,7 +175,7 @@ public static class Revisions
     /// The spec that a requested rollback restores: the whole previous spec if it directly precedes the current one.
     /// Otherwise only its task settings, so that later replica counts and labels are kept. Null if there is none.
     /// </summary>
-    public static ServiceSpec? Previous(StateSnapshot state, Service service)
+    public static ServiceSpec? PreviousSpec(StateSnapshot state, Service service)
     {
         if (service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before)
             return null;

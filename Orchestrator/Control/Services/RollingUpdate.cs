@@ -28,7 +28,7 @@ internal static class RollingUpdate
         if (slots.Length == 0)
             return;
         var allowance = UpdateAllowance.Of(plan, progress, slots);
-        var begun = new HashSet<TaskSlot>();
+        var replacedSlots = new HashSet<TaskSlot>();
         var futureGate = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
         {
@@ -36,12 +36,12 @@ internal static class RollingUpdate
             {
                 case SlotPhase.Stranded: // must leave its node, so it stops without waiting for a successor
                     if (!TryStopStranded(plan, slot))
-                        Withdraw(plan, slot.Successor);
-                    else if (slot.Successor is null && !begun.Contains(slot.Key))
-                        Begin(slot);
+                        RemoveUnstarted(plan, slot.Successor);
+                    else if (slot.Successor is null && !replacedSlots.Contains(slot.Key))
+                        CreateSuccessor(slot);
                     break;
                 case SlotPhase.AwaitsStandbys: // a database's primary is replaced last
-                    Withdraw(plan, slot.Successor);
+                    RemoveUnstarted(plan, slot.Successor);
                     break;
                 case SlotPhase.BlocksSuccessor: // holds ports or reservations that the successor needs
                     StopForSuccessor(plan, progress, slot);
@@ -50,9 +50,9 @@ internal static class RollingUpdate
                     HandOver(plan, progress, slot);
                     break;
                 case SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor:
-                    if (begun.Contains(slot.Key) || !allowance.Covers(slot) || !CouldStopInTime(slot))
+                    if (replacedSlots.Contains(slot.Key) || !allowance.Covers(slot) || !WouldAdmitStop(slot))
                         break;
-                    Begin(slot);
+                    CreateSuccessor(slot);
                     allowance = allowance.After(slot, progress);
                     if (slot.Phase == SlotPhase.Idle) // not running, so stopping it costs no availability
                         plan.TryStop(slot.Old, slot.Cause);
@@ -61,23 +61,23 @@ internal static class RollingUpdate
         }
 
         // If the availability gate would keep the old task running, its successor would only be removed again.
-        bool CouldStopInTime(LeavingSlot slot) =>
-            !progress.StopsFirst(slot.Old) || plan.Admits(slot.Old, slot.Cause, futureGate.Value);
+        bool WouldAdmitStop(LeavingSlot slot) =>
+            !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureGate.Value);
 
-        void Begin(LeavingSlot slot)
+        void CreateSuccessor(LeavingSlot slot)
         {
             var restartRecord = slot.Cause == StopCause.Update
                 ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
-                : Replacement.Move(slot.Old, plan.Now);
+                : Replacement.MoveRecord(slot.Old, plan.Now);
             plan.Create(slot.Old.SlotKey, progress.TemplateOfSuccessor(slot.Old), restartRecord);
-            begun.Add(slot.Key);
+            replacedSlots.Add(slot.Key);
         }
     }
 
     /// <summary>Starts prepared tasks once their delay has passed and no other task blocks their slot.</summary>
     public static void StartPrepared(TaskPlan plan, UpdateProgress progress)
     {
-        var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(plan, progress, task))
+        var occupied = plan.Tasks.Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
             .Select(task => task.SlotKey).ToHashSet();
         WriterGate? writers = null;
         var handovers = new LocalHandovers(plan);
@@ -89,10 +89,10 @@ internal static class RollingUpdate
             if (LocalHandovers.HasStarted(task))
                 plan.AllowStart(task, after: null);
             // A node can start a task by itself once its predecessor on that node has stopped.
-            var after = busy.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
-            var isSlotBlocked = busy.Contains(task.SlotKey) && after is null;
+            var after = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
+            var isSlotBlocked = occupied.Contains(task.SlotKey) && after is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task);
-            if (isSlotBlocked || plan.WaitsFor is not null || awaitsLowerSlot)
+            if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
@@ -126,7 +126,7 @@ internal static class RollingUpdate
 
     /// <summary>The order is stop-first, and the successor can start as soon as the old task has stopped.</summary>
     private static bool MayStopFirst(TaskPlan plan, UpdateProgress progress, LeavingSlot slot) =>
-        progress.StopsFirst(slot.Old) && plan.WaitsFor is null && IsPrepared(slot.Successor!)
+        progress.StopsFirst(slot.Old) && plan.WaitReason is null && IsPrepared(slot.Successor!)
         && !AwaitsOtherWriter(plan, progress, slot);
 
     /// <summary>The old task stays while a removed service's task still writes to the successor's volume.</summary>
@@ -145,14 +145,14 @@ internal static class RollingUpdate
     private static void StopForSuccessor(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
     {
         if (!TryStop(plan, slot) && progress.StopsFirst(slot.Old))
-            Withdraw(plan, slot.Successor);
+            RemoveUnstarted(plan, slot.Successor);
     }
 
     /// <summary>
     /// Removes a successor that has not started. If it waited for the availability gate, it would miss the update
     /// deadline, and use the parallelism that the repair of another slot needs.
     /// </summary>
-    private static void Withdraw(TaskPlan plan, ServiceTask? successor)
+    private static void RemoveUnstarted(TaskPlan plan, ServiceTask? successor)
     {
         if (successor is { Desired: TaskState.Ready })
             plan.TryStop(successor, StopCause.Duplicate, TaskState.Remove);
@@ -193,7 +193,7 @@ internal static class RollingUpdate
     /// The task will stop once its successor is prepared. An unstarted task that is alone in its slot, such as an old
     /// task that is restarted during a canary stage, is excluded: it would wait for itself.
     /// </summary>
-    private static bool IsToStop(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
+    private static bool WillStopFirst(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
         task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
         && progress.StopsFirst(task)
         && (task.MayStart || plan.Active.Any(other => other.SlotKey == task.SlotKey && other.Id != task.Id));

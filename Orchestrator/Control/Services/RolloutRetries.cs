@@ -25,7 +25,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
         && service.Spec.Update is null or { FailureAction: null or FailureAction.Pause, MaxFailureRatio: 0 };
 
     /// <summary>An unstable new pod replaces no old pod if it is a retry, or if no new pod is stable yet.</summary>
-    public bool IsUnproven(ServiceTask task) =>
+    public bool MustStabilize(ServiceTask task) =>
         IsUpdated(task) && (FirstFailure(task) is not null || !HasStablePod) && !IsStable(task);
 
     /// <returns>null if no pod of the update has failed in the task's slot</returns>

@@ -22,12 +22,12 @@ internal static class Scaling
             Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
         else if (plan.IsOrdered)
             ShrinkInOrder(plan, slots, replicas);
-        else if (KeepsNumbers(plan, service))
+        else if (NeedsContiguousSlots(plan, service))
             Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
         else if (replicas > 0 && slots.Count > replicas && CanaryScaling.Applies(service))
-            Shrink(plan, CanaryScaling.Surplus(service, Victims(slots, slots.Count), replicas));
+            Shrink(plan, CanaryScaling.SlotsToRemove(service, TasksToRemove(slots, slots.Count), replicas));
         else
-            Shrink(plan, Victims(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
+            Shrink(plan, TasksToRemove(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
     }
 
     /// <summary>A task of a removed slot has not stopped yet.</summary>
@@ -36,7 +36,7 @@ internal static class Scaling
             && RollingUpdate.IsStopping(plan.State, task));
 
     /// <summary>Replicas with data or numbered host names, as in a database cluster, must keep slots 1 to N.</summary>
-    private static bool KeepsNumbers(TaskPlan plan, Service service) =>
+    private static bool NeedsContiguousSlots(TaskPlan plan, Service service) =>
         service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
         || (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
             && service.Spec.Template.AllMounts().Any(
@@ -75,15 +75,15 @@ internal static class Scaling
             .OrderByDescending(task => task.Status.State == task.Goal)
             .ThenByDescending(task => task.Status.State == TaskState.Running)
             .ThenByDescending(task => task.Status.IsServing)
-            .ThenByDescending(progress.IsProven) // has the spec from before an unfinished update
+            .ThenByDescending(progress.IsKnownGood) // has the spec from before an unfinished update
             .ThenByDescending(task => task.Revision)
             .ThenBy(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal);
-        foreach (var spare in best.Skip(1))
-            if (spare.Status.State.IsTerminal())
-                plan.Retire(spare);
+        foreach (var duplicate in best.Skip(1))
+            if (duplicate.Status.State.IsTerminal())
+                plan.Retire(duplicate);
             else
-                plan.TryStop(spare, StopCause.Duplicate, TaskState.Remove);
+                plan.TryStop(duplicate, StopCause.Duplicate, TaskState.Remove);
     }
 
     private static void Grow(TaskPlan plan, ulong template, int[] taken, int count)
@@ -121,7 +121,7 @@ internal static class Scaling
     /// Removes non-running slots first, then those on the nodes with the most replicas, then the highest numbers.
     /// This keeps the rest evenly spread. A primary goes last.
     /// </summary>
-    private static IEnumerable<ServiceTask> Victims(Dictionary<int, ServiceTask[]> slots, int count)
+    private static IEnumerable<ServiceTask> TasksToRemove(Dictionary<int, ServiceTask[]> slots, int count)
     {
         var perNode = new Dictionary<NodeId, int>();
         return slots

@@ -30,9 +30,9 @@ public sealed class ServiceController : IController
     private IEnumerable<string> Affected(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
         key.Table switch
     {
-        Table.Services or Table.Autoscalers => [key.Key, .. WaitingFor(new ServiceId(key.Key), now, before)],
+        Table.Services or Table.Autoscalers => [key.Key, .. DependentsOf(new ServiceId(key.Key), now, before)],
         Table.Tasks => Affected(now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id
-            ? [id.Value, .. WaitingFor(id, now, before), .. LeavingAfter(key.Key, now, before)]
+            ? [id.Value, .. DependentsOf(id, now, before), .. GlobalsToDrain(key.Key, now, before)]
             : [],
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
         Table.Clusters => All(now),
@@ -55,7 +55,7 @@ public sealed class ServiceController : IController
         };
 
     /// <summary>The global services, if the task ended on a draining node: their tasks stop after all others.</summary>
-    private IReadOnlyCollection<string> LeavingAfter(string key, StateSnapshot now, StateSnapshot before)
+    private IReadOnlyCollection<string> GlobalsToDrain(string key, StateSnapshot now, StateSnapshot before)
     {
         if (_index.PerNode.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
             return [];
@@ -65,8 +65,8 @@ public sealed class ServiceController : IController
             : [];
     }
 
-    private IEnumerable<string> WaitingFor(ServiceId id, StateSnapshot now, StateSnapshot before) =>
-        _index.WaitingFor(now.Service(id) ?? before.Service(id));
+    private IEnumerable<string> DependentsOf(ServiceId id, StateSnapshot now, StateSnapshot before) =>
+        _index.DependentsOf(now.Service(id) ?? before.Service(id));
 
     /// <summary>A node's state, availability or attributes may move its tasks, or add global tasks.</summary>
     private IEnumerable<string> ServicesOn(NodeId id, StateSnapshot now, StateSnapshot before)
@@ -77,7 +77,7 @@ public sealed class ServiceController : IController
             || node.Spec.Availability != old.Spec.Availability;
         return hasChanged || SchedulingEvents.MayChangeFit(node!, old!)
             ? now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct()
-                .SelectMany(service => WaitingFor(service, now, before).Prepend(service.Value)).Concat(_index.PerNode)
+                .SelectMany(service => DependentsOf(service, now, before).Prepend(service.Value)).Concat(_index.PerNode)
                 .Distinct(StringComparer.Ordinal)
             : [];
     }

@@ -9,15 +9,15 @@ internal sealed class ServiceIndex
     private readonly HashSet<string> _perNode = new(StringComparer.Ordinal);
 
     /// <summary>Keyed by the awaited service's name or ID, as written in the label.</summary>
-    private readonly Dictionary<string, HashSet<string>> _waiting = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, HashSet<string>> _dependents = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Global services and global jobs.</summary>
     public IReadOnlyCollection<string> PerNode => _perNode;
 
     /// <summary>The services that name this one as a dependency, as with Compose's <c>depends_on</c>.</summary>
-    public IEnumerable<string> WaitingFor(Service? service)
+    public IEnumerable<string> DependentsOf(Service? service)
     {
-        if (_waiting.Count == 0 || service is null)
+        if (_dependents.Count == 0 || service is null)
             return [];
         return Named(service.Spec.Name).Concat(Named(service.Id.Value));
     }
@@ -34,7 +34,7 @@ internal sealed class ServiceIndex
             return;
         }
         _perNode.Clear();
-        _waiting.Clear();
+        _dependents.Clear();
         foreach (var service in change.Snapshot.Services.Values)
             Add(service);
     }
@@ -47,8 +47,8 @@ internal sealed class ServiceIndex
             _perNode.Add(service.Key);
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
         {
-            if (!_waiting.TryGetValue(dependency.Service, out var waiting))
-                _waiting.Add(dependency.Service, waiting = []);
+            if (!_dependents.TryGetValue(dependency.Service, out var waiting))
+                _dependents.Add(dependency.Service, waiting = []);
             waiting.Add(service.Key);
         }
     }
@@ -59,10 +59,10 @@ internal sealed class ServiceIndex
             return;
         _perNode.Remove(service.Key);
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
-            if (_waiting.TryGetValue(dependency.Service, out var waiting) && waiting.Remove(service.Key)
+            if (_dependents.TryGetValue(dependency.Service, out var waiting) && waiting.Remove(service.Key)
                 && waiting.Count == 0)
-                _waiting.Remove(dependency.Service);
+                _dependents.Remove(dependency.Service);
     }
 
-    private HashSet<string> Named(string name) => _waiting.GetValueOrDefault(name) ?? [];
+    private HashSet<string> Named(string name) => _dependents.GetValueOrDefault(name) ?? [];
 }

@@ -44,7 +44,7 @@ public static class ServiceReconciler
         {
             Changes =
             [
-                .. preconditions, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service),
+                .. preconditions, .. plan.Conditions(), .. decision.Changes, .. Revisions.PruneHistory(context, service),
                 .. FormerNodes.Record(context.State, service, decision.Changes), // the nodes that have its images
             ],
         };

@@ -16,12 +16,12 @@ public static class StartGate
     /// <returns>what the tasks wait for; null if they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, Service service)
     {
-        if (OneShots.AwaitedBy(state, service) is { } running && !HasStarted(state, service))
+        if (OneShots.AwaitedBy(state, service) is { } running && !HasRunBefore(state, service))
             return $"waiting for {running}";
         var dependencies = ServiceOptions.DependsOn.Of(service.Spec);
         if (dependencies.IsEmpty)
             return null;
-        if (HasStarted(state, service))
+        if (HasRunBefore(state, service))
             return ReasonToDelayRestart(state, service);
         foreach (var dependency in dependencies)
         {
@@ -43,7 +43,7 @@ public static class StartGate
             return isMet ? null : $"waiting for {other.Spec.Name} to complete";
         if (!isMet)
             return $"waiting for {other.Spec.Name} to be {StartOrder.NameOf(condition)}";
-        if (isPostHook || !IsReplacingTasks(other))
+        if (isPostHook || !HasUnfinishedUpdate(other))
             return null;
         // A task that runs only once must not run against a partly updated dependency.
         var runsOnce = OneShots.Includes(state, service) || ActsAsJob(state, service);
@@ -79,13 +79,13 @@ public static class StartGate
     }
 
     /// <summary>False for jobs and migrations. Also checks the state: version 0.1 recorded no start times.</summary>
-    private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
+    private static bool HasRunBefore(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)
         && !ActsAsJob(state, service) && !OneShots.IsMigration(state, service);
 
     /// <summary>Excludes a pause after canary tasks, which may last for days and replaces no further task.</summary>
-    private static bool IsReplacingTasks(Service service) =>
+    private static bool HasUnfinishedUpdate(Service service) =>
         service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>

@@ -22,21 +22,21 @@ internal static class SteadyService
         var replicas = state.ReplicasOf(service);
         if ((ulong)tasks.Count < replicas)
             return false;
-        var (kept, isFilled, count) = (new int[replicas], new bool[replicas], 0UL);
+        var (tasksPerSlot, isFilled, filledSlots) = (new int[replicas], new bool[replicas], 0UL);
         var maxKept = historyLimit < 0 ? int.MaxValue : Math.Max(historyLimit, 1);
         foreach (var task in tasks.Values)
         {
             var slot = task.Slot - 1;
-            if ((ulong)slot >= replicas || ++kept[slot] > maxKept)
+            if ((ulong)slot >= replicas || ++tasksPerSlot[slot] > maxKept)
                 return false;
             if (task.Desired == TaskState.Shutdown && task.Status.State.IsTerminal())
                 continue;
             if (isFilled[slot] || !NeedsNoChange(state, service, task))
                 return false;
             isFilled[slot] = true;
-            count++;
+            filledSlots++;
         }
-        return count == replicas;
+        return filledSlots == replicas;
     }
 
     private static bool NeedsNoChange(StateSnapshot state, Service service, ServiceTask task) =>

@@ -23,28 +23,28 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private readonly SortedSet<string> _touched = new(StringComparer.Ordinal);
 
     private readonly HashSet<TaskId> _setAside = [];
-    private ImmutableArray<ServiceTask>? _copy;
+    private ImmutableArray<ServiceTask>? _snapshot;
     private ImmutableArray<ServiceTask>? _active;
     private HashSet<TaskSlot>? _completedSlots;
     private DateTimeOffset? _wakeAt;
     private AvailabilityGate? _gate;
 
-    private string? _waitsFor;
-    private bool _hasWaitsFor;
+    private string? _waitReason;
+    private bool _isWaitKnown;
 
     public StateSnapshot State => context.State;
 
     /// <summary>Why prepared tasks may not start yet, as with Compose's depends_on; null if they may.</summary>
-    public string? WaitsFor
+    public string? WaitReason
     {
         get
         {
-            if (_hasWaitsFor)
-                return _waitsFor;
+            if (_isWaitKnown)
+                return _waitReason;
             if (State.Format >= Formats.Lifecycle && State.Service(service) is { } owner)
-                _waitsFor = StartGate.ReasonToWait(State, owner);
-            _hasWaitsFor = true;
-            return _waitsFor;
+                _waitReason = StartGate.ReasonToWait(State, owner);
+            _isWaitKnown = true;
+            return _waitReason;
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public DateTimeOffset Now => context.Now;
 
     /// <summary>A copy: a step may change the plan while it reads.</summary>
-    public ImmutableArray<ServiceTask> Tasks => _copy ??= [.. _tasks.Values];
+    public ImmutableArray<ServiceTask> Tasks => _snapshot ??= [.. _tasks.Values];
 
     /// <summary>Tasks desired to run, except those on a down node that <see cref="Failover"/> is replacing.</summary>
     public ImmutableArray<ServiceTask> Active =>
@@ -95,7 +95,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>Whether the task could be stopped now. If so, it counts as stopped.</summary>
     /// <param name="gate">by default the plan's own, whose preconditions join the transaction</param>
-    public bool Admits(ServiceTask task, StopCause cause, AvailabilityGate? gate = null) =>
+    public bool TryAdmitStop(ServiceTask task, StopCause cause, AvailabilityGate? gate = null) =>
         PermitFor([task], cause, gate) is not null;
 
     /// <summary>Stops all of the tasks, or none if the rules of the cause do not allow it now.</summary>
@@ -106,7 +106,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         if (PermitFor(running, cause) is not { } permit)
             return false;
         foreach (var task in tasks)
-            Replace(permit.Stop(_tasks[task.Key], desired));
+            PutIfChanged(permit.Stop(_tasks[task.Key], desired));
         return true;
     }
 
@@ -127,14 +127,14 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     }
 
     /// <inheritdoc cref="StopPermit.Retire"/>
-    public void Retire(ServiceTask task) => Replace(StopPermit.Retire(_tasks[task.Key]));
+    public void Retire(ServiceTask task) => PutIfChanged(StopPermit.Retire(_tasks[task.Key]));
 
     /// <summary>Allows a prepared task to start.</summary>
     /// <param name="after">the task whose end the node must wait for; null for none</param>
     public void AllowStart(ServiceTask task, ServiceTask? after)
     {
         if (after is null)
-            Replace(StopPermit.Started(_tasks[task.Key]));
+            PutIfChanged(StopPermit.Started(_tasks[task.Key]));
         else if (task.StartsAfter is null)
             Put(_tasks[task.Key] with { StartsAfter = after.Id });
     }
@@ -175,7 +175,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Restart = restart,
         };
         // Other tasks are only prepared, and RollingUpdate.StartPrepared starts them later.
-        var startsAtOnce = restart is null && WaitsFor is null && !IsOrdered && !MustRunAlone(revision);
+        var startsAtOnce = restart is null && WaitReason is null && !IsOrdered && !MustRunAlone(revision);
         Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Prepared(task));
     }
 
@@ -242,7 +242,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return permit;
     }
 
-    private void Replace(ServiceTask task)
+    private void PutIfChanged(ServiceTask task)
     {
         if (!ReferenceEquals(task, _tasks[task.Key]))
             Put(task);
@@ -259,6 +259,6 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private void Touch(string key)
     {
         _touched.Add(key);
-        (_copy, _active, _completedSlots) = (null, null, null);
+        (_snapshot, _active, _completedSlots) = (null, null, null);
     }
 }

@@ -12,7 +12,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
 {
     private readonly Dictionary<ulong, bool> _isEquivalent = [];
 
-    public bool Includes(ServiceTask task) => RunsTemplate(task) || AwaitsDeletion(task);
+    public bool Includes(ServiceTask task) => RunsTemplate(task) || IsKeptByOnDelete(task);
 
     /// <summary>Unlike <see cref="Includes"/>, false for an old task kept by Kubernetes' OnDelete strategy.</summary>
     public bool RunsTemplate(ServiceTask task) => task.Revision == service.TemplateRevision
@@ -25,7 +25,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         && new UpToDate(state, service).IsEquivalent(task) && PlacementFit.Allows(node, service.Spec);
 
     /// <summary>With the strategy OnDelete, only a forced update replaces pods.</summary>
-    private bool AwaitsDeletion(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)
+    private bool IsKeptByOnDelete(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)
         && state.SpecOf(task).Template.ForceUpdate >= service.Spec.Template.ForceUpdate;
 
     private bool IsEquivalent(ServiceTask task)
@@ -50,7 +50,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
     /// and its aliases on the engine's own networks.
     /// </summary>
     private IEnumerable<string> Attachments(ServiceSpec spec) => spec.Template.Networks
-        .Where(joined => state.Network(new NetworkId(joined.Network))?.Spec.Driver != NetworkSpec.Overlay)
-        .SelectMany(joined => joined.Aliases.Prepend(joined.Network))
+        .Where(attachment => state.Network(new NetworkId(attachment.Network))?.Spec.Driver != NetworkSpec.Overlay)
+        .SelectMany(attachment => attachment.Aliases.Prepend(attachment.Network))
         .Concat(state.NetworksOf(spec).Select(network => network.Id.Value));
 }

@@ -12,7 +12,7 @@ public static class UpdateGate
 {
     /// <summary>Also true for a service that its stack has dropped and that only serves its old HTTP routes.</summary>
     public static bool IsBlocked(StateSnapshot state, Service service) =>
-        Awaited(state, service).Any() || AwaitedOneShot(state, service) is not null
+        AwaitedJobs(state, service).Any() || AwaitedOneShot(state, service) is not null
         || service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 
     /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
@@ -21,8 +21,8 @@ public static class UpdateGate
         if (AwaitedOneShot(state, service) is { } reason)
             return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
         // A failed job is reported before one that is still running.
-        if (Awaited(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
-            return WithBlockedStops(state, service);
+        if (AwaitedJobs(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
+            return WithStopDelayReason(state, service);
         var name = awaited.Spec.Name;
         if (OutcomeOf(state, awaited) == JobOutcome.Open)
             return service.UpdateStatus!.WithMessage($"update waits for {name} to complete", UpdateReason.Held);
@@ -32,7 +32,7 @@ public static class UpdateGate
     }
 
     /// <summary>The jobs that the update waits for. Only an update that changes the task template waits.</summary>
-    public static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
+    public static IEnumerable<Service> AwaitedJobs(StateSnapshot state, Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
             ? ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
                 .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>()
@@ -43,7 +43,7 @@ public static class UpdateGate
     private static string? AwaitedOneShot(StateSnapshot state, Service service) =>
         service.UpdateStatus is { IsInProgress: true } ? OneShots.AwaitedBy(state, service) : null;
 
-    private static UpdateStatus? WithBlockedStops(StateSnapshot state, Service service)
+    private static UpdateStatus? WithStopDelayReason(StateSnapshot state, Service service)
     {
         if (service.UpdateStatus is not { IsInProgress: true } status
             || new BlockedStops(state).ReasonOfUpdate(service) is not { } reason)

@@ -109,7 +109,7 @@ internal sealed class UpdateProgress
             return false;
         if (!_misplaced.TryGetValue(task.Id, out var isMisplaced))
             _misplaced[task.Id] = isMisplaced = UnfitTasks.UnmetConstraint(_plan.State, task) is not null
-                && !UnfitTasks.StaysForBudget(_plan.State, task);
+                && !UnfitTasks.IsKeptByBudget(_plan.State, task);
         return isMisplaced;
     }
 
@@ -130,10 +130,10 @@ internal sealed class UpdateProgress
 
     /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
     public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
-        (_fallbacks is not null || _retries?.IsUnproven(successor) == true) && IsOutdated(old) && !StopsFirst(old);
+        (_fallbacks is not null || _retries?.MustStabilize(successor) == true) && IsOutdated(old) && !StopsFirst(old);
 
     /// <summary>The old task is still restarted if it ends, because its successor may be retried for minutes.</summary>
-    public bool OutlastsRetry(ServiceTask old, ServiceTask successor) =>
+    public bool RestartsDuringRetry(ServiceTask old, ServiceTask successor) =>
         _slotsDuringRetry is not null && AwaitsStability(old, successor);
 
     /// <summary>
@@ -144,7 +144,7 @@ internal sealed class UpdateProgress
     {
         if (_canaries is null || !_canaries.Contains(task.SlotKey))
             return _hasAllCanaries; // false without an analysis
-        return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.IsRefused);
+        return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.FitsNoNode);
     }
 
     /// <summary>The current replacements of the leaving tasks, keyed by <see cref="SlotOf"/>.</summary>
@@ -175,7 +175,7 @@ internal sealed class UpdateProgress
 
     /// <summary>A route that was removed from the spec may still be served, and then needs a running task.</summary>
     private UpdateOrder DefaultUpdateOrder => DefaultOrder.Of(
-        _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.Served(_plan.State, _service));
+        _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.ServedSpec(_plan.State, _service));
 
     /// <summary>
     /// With <see cref="KeepsOldTasks"/>, as for a single replica, the old task stays until the promotion. It serves the
@@ -202,7 +202,7 @@ internal sealed class UpdateProgress
     }
 
     /// <summary>Of two tasks in a slot, one with the pre-update template is kept: it is known to work.</summary>
-    public bool IsProven(ServiceTask task) =>
+    public bool IsKnownGood(ServiceTask task) =>
         _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
         && (MinReadyPeriods.AppliesTo(_service.Spec)
             || (CanarySplit.IsCanaryStage(_service) && CanarySplit.IsRequested(_service.Spec)));
@@ -232,7 +232,7 @@ internal sealed class UpdateProgress
     };
 
     /// <summary>A crash or a backup does not delete a pod, unlike an eviction or the loss of its node.</summary>
-    private static bool IsRestartOfPod(ServiceTask task) => VolumeHolds.HasStopped(task)
+    private static bool IsRestartOfPod(ServiceTask task) => VolumeHolds.EvictedByHold(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>
@@ -247,7 +247,7 @@ internal sealed class UpdateProgress
         if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
             || Restarts.IsFinal(_plan.State, task) || AwaitsTurn(task))
             return false;
-        if (!task.Status.IsServing || _retries?.IsUnproven(task) == true)
+        if (!task.Status.IsServing || _retries?.MustStabilize(task) == true)
             return true;
         if (_fallbacks?.AllowsNextSlot(task.SlotKey) == false)
             return true;
@@ -321,10 +321,10 @@ internal sealed class UpdateProgress
         if (_status!.State == UpdateState.Updating && _plan.Active.Any(HasLostItsPredecessor)
             && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec)))
             return "because a task has ended, and no node meets the new constraints";
-        var failed = Failed();
+        var failed = FailedTasks();
         if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status.Slots)
         {
-            var lastFailed = LastOf(failed);
+            var lastFailed = LastFailed(failed);
             // Database cluster members that reject peers with other settings never become ready one at a time.
             var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
                 && !DatabasePeers.OthersOf(_plan.State, _service).IsEmpty;
@@ -339,16 +339,16 @@ internal sealed class UpdateProgress
     }
 
     /// <summary>The new task finds no node, and its predecessor has ended. Only a failed update restores it.</summary>
-    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsRefused(task) && _upToDate.Includes(task)
+    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.FitsNoNode(task) && _upToDate.Includes(task)
         && task.Restart is { } restart && _plan.Find(restart.Replaces) is { RunningSince: not null } old
         && old.Status.State.IsTerminal() && !_upToDate.Includes(old);
 
     /// <summary>One task for each slot in which a new one has failed.</summary>
-    private ServiceTask[] Failed() =>
+    private ServiceTask[] FailedTasks() =>
         [.. _plan.Active.Where(task => FailureAt(task) is not null).DistinctBy(task => task.SlotKey)];
 
     /// <summary>The task whose error is reported: that of the latest failure, which may have been replaced.</summary>
-    private ServiceTask LastOf(ServiceTask[] failed)
+    private ServiceTask LastFailed(ServiceTask[] failed)
     {
         var task = failed.MaxBy(FailureAt)!;
         if (HasFailed(task) || task.Status.Restarts > 0 || task.Restart?.UpdateFailedAt is null)
@@ -393,7 +393,7 @@ internal sealed class UpdateProgress
         if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
             return null; // the autoscaler starts a task
         // If the policy tolerates failures, slots whose new task has failed do not delay the completion.
-        var failed = Failed();
+        var failed = FailedTasks();
         var stuck = Successors().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
             .Select(task => task.SlotKey).ToHashSet();
         if (_plan.Active.Any(task => IsUnfinished(task) && !stuck.Contains(task.SlotKey)))
@@ -429,7 +429,7 @@ internal sealed class UpdateProgress
             return status.WithMessage($"{done}: {status.Message}", isPromoted ? status.Reason : UpdateReason.None);
         return status.WithMessage(failed.Length == 0
             ? done
-            : $"{done}, but {failed.Length} of its tasks failed, the last one{Reason(LastOf(failed))}");
+            : $"{done}, but {failed.Length} of its tasks failed, the last one{Reason(LastFailed(failed))}");
     }
 
     private bool IsExcludedByUpdate(ServiceTask task) =>

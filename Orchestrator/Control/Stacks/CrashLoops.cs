@@ -18,13 +18,13 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
     private static readonly TimeSpan DependencyWarmUp = TimeSpan.FromSeconds(90);
 
     /// <returns>null if no slot of the service has an unrecovered crash</returns>
-    public RolloutStatus? Of(ServiceRollout rollout)
+    public RolloutStatus? StatusOf(ServiceRollout rollout)
     {
         var spec = rollout.Service.Spec;
-        if (rollout.Tasks.Where(rollout.IsUnproven).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
+        if (rollout.Tasks.Where(rollout.IsRecovering).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
             return null;
-        var last = task.Status.Restarts > 0 ? task : context.State.Task(task.Restart!.Replaces);
-        var error = last is { Status.Error.Length: > 0 } ? $": {last.Status.Error}" : "";
+        var crashedTask = task.Status.Restarts > 0 ? task : context.State.Task(task.Restart!.Replaces);
+        var error = crashedTask is { Status.Error.Length: > 0 } ? $": {crashedTask.Status.Error}" : "";
         var reason = CrashesOf(task) == 1
             ? $"a task has crashed, and has not recovered yet{error}"
             : $"its tasks have crashed {CrashesOf(task)} times in a row{error}";
@@ -36,9 +36,9 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
                 ? new(RolloutStage.Failed, reason)
                 : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
         }
-        var began = last?.Restart?.NotBefore ?? task.Meta.CreatedAt;
-        var isLoop = CrashesOf(task) >= Restarts.CrashLoop && began >= since
-            && !services.Any(other => other != rollout && StartedAt(other, spec) > began);
+        var lastRunStart = crashedTask?.Restart?.NotBefore ?? task.Meta.CreatedAt;
+        var isLoop = CrashesOf(task) >= Restarts.CrashLoop && lastRunStart >= since
+            && !services.Any(other => other != rollout && ReadyAt(other, spec) > lastRunStart);
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
 
@@ -50,19 +50,19 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
 
     /// <summary>Ignores crashed tasks and tasks that may not start yet: they may need the crashing service.</summary>
     /// <returns>when its last task warms up or exits; MaxValue if not yet known; null if no task counts</returns>
-    private DateTimeOffset? StartedAt(ServiceRollout other, ServiceSpec crashing)
+    private DateTimeOffset? ReadyAt(ServiceRollout other, ServiceSpec crashing)
     {
         if (ServiceOptions.Schedule.IsSet(other.Service.Spec))
             return null;
-        var isOneShot = OneShots.Includes(context.State, other.Service);
-        var isAwaited = ServiceOptions.DependsOn.Of(crashing)
+        var runsOnce = OneShots.Includes(context.State, other.Service);
+        var isDependency = ServiceOptions.DependsOn.Of(crashing)
             .Contains(new(other.Service.Spec.Name, StartCondition.Started));
-        return other.Tasks.Where(task => task is { MayStart: true, NodeId: not null } && !other.IsUnproven(task))
+        return other.Tasks.Where(task => task is { MayStart: true, NodeId: not null } && !other.IsRecovering(task))
             .Max(task => task.Status switch
             {
                 _ when task.Status.State.IsTerminal() => task.Meta.UpdatedAt,
-                { State: TaskState.Running } when !isOneShot =>
-                    task.RunningSince + (isAwaited ? DependencyWarmUp : WarmUp),
+                { State: TaskState.Running } when !runsOnce =>
+                    task.RunningSince + (isDependency ? DependencyWarmUp : WarmUp),
                 _ => DateTimeOffset.MaxValue,
             });
     }

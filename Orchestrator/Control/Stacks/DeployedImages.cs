@@ -13,9 +13,9 @@ public static class DeployedImages
     /// <param name="current">the new revision, with the images that its own deployment has built</param>
     public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> all)
     {
-        var target = all.FirstOrDefault(item => item.Number == current.RollbackTo);
-        var requested = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
-        var earlier = (target ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
+        var restored = all.FirstOrDefault(item => item.Number == current.RollbackTo);
+        var redeployed = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
+        var earlier = (restored ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
             [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
         // Compared by digest, because the managers normalize image names.
@@ -30,10 +30,10 @@ public static class DeployedImages
 
         string? RolledBackImageOf(RecordedService service)
         {
-            if (requested.Contains(service.Spec.Name) || !earlier.TryGetValue(service.Spec.Name, out var old))
+            if (redeployed.Contains(service.Spec.Name) || !earlier.TryGetValue(service.Spec.Name, out var old))
                 return null;
             var image = service.Spec.Template.Container.Image;
-            if (target is not null)
+            if (restored is not null)
                 return Of(old) == image ? null : Of(old);
             return old.Spec.Template.Container.Image == image ? old.RolledBackImage : null;
         }

@@ -81,10 +81,10 @@ public static class DeploymentLifecycle
         var deployment = request.Deployment!;
         var started = history.Record(request with { Number = StackRevisions.NumberAfter(history.All) });
         var next = history.All.ToList();
-        if (history.Newest is { } newest && IsRepeatedBy(newest, started, state))
+        if (history.Newest is { } newest && IsSameDeploy(newest, started, state))
         {
             next.RemoveAt(next.Count - 1);
-            started = Repeated(newest, started);
+            started = MergeRepeat(newest, started);
             if (IsRedundant(context, newest, started))
                 return (newest.Number, []);
         }
@@ -95,12 +95,12 @@ public static class DeploymentLifecycle
     }
 
     /// <summary>Adds a deployment that waits for the services that changed since the last success.</summary>
-    public static StackRevision Tracked(StackRevision current, IEnumerable<StackRevision> earlier, DateTimeOffset now)
+    public static StackRevision WithDeployment(StackRevision current, IEnumerable<StackRevision> earlier, DateTimeOffset now)
     {
-        var proven = (earlier.LastOrDefault(item => item.HasSucceeded)?.Services ?? [])
+        var lastGood = (earlier.LastOrDefault(item => item.HasSucceeded)?.Services ?? [])
             .ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
         var changed = current.Services.Select(item => item.Spec)
-            .Where(spec => !proven.TryGetValue(spec.Name, out var old) || !StackObjects.AreSame(old, spec));
+            .Where(spec => !lastGood.TryGetValue(spec.Name, out var old) || !StackObjects.AreSame(old, spec));
         return current with
         {
             Deployment = new() { StartedAt = now, Services = [.. changed.Select(spec => spec.Name)] },
@@ -156,7 +156,7 @@ public static class DeploymentLifecycle
     };
 
     /// <summary>Both revisions have the same objects, and the new one needs none that the newest one prunes.</summary>
-    private static bool IsRepeatedBy(StackRevision newest, StackRevision started, StateSnapshot state)
+    private static bool IsSameDeploy(StackRevision newest, StackRevision started, StateSnapshot state)
     {
         var current = started;
         if (newest.Deployment is { IsActive: true } active)
@@ -171,7 +171,7 @@ public static class DeploymentLifecycle
     }
 
     /// <summary>Merges a repeated deployment into the newest revision, instead of adding a revision.</summary>
-    private static StackRevision Repeated(StackRevision newest, StackRevision started)
+    private static StackRevision MergeRepeat(StackRevision newest, StackRevision started)
     {
         var deployment = started.Deployment! with { WasReady = newest.HasSucceeded };
         if (newest.Deployment is { IsActive: true } active)
@@ -219,7 +219,7 @@ public static class DeploymentLifecycle
             next.RemoveAt(next.Count - 1);
             current = current with { Number = last.Number, Meta = last.Meta };
         }
-        return [.. next, Tracked(current with { HasFailed = false }, next, context.Now)];
+        return [.. next, WithDeployment(current with { HasFailed = false }, next, context.Now)];
     }
 
     /// <summary>Every service that the last deployment waits for still has the same version.</summary>

@@ -20,10 +20,10 @@ public static class DeploymentProgress
             if (service is not null && TemplateIdentity.AreSameVersion(service.Spec, recorded.Spec))
                 rollouts.Add(new(context, service, deployment.StartedAt) { IsMonitored = prunes });
             else
-                statuses.Add((recorded.Spec.Name, OfOtherVersion(service)));
+                statuses.Add((recorded.Spec.Name, OfSupersededSpec(service)));
         }
-        var loops = new CrashLoops(context, rollouts, deployment.StartedAt);
-        statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, loops))));
+        var crashLoops = new CrashLoops(context, rollouts, deployment.StartedAt);
+        statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, crashLoops))));
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
         var (name, worst) = statuses.MaxBy(item => (item.Status.Stage, item.Status.Reason.Length > 0));
@@ -36,7 +36,7 @@ public static class DeploymentProgress
     }
 
     /// <summary>Replaced, unless rolled back automatically: then failed, once the earlier version runs again.</summary>
-    private static RolloutStatus OfOtherVersion(Service? service)
+    private static RolloutStatus OfSupersededSpec(Service? service)
     {
         if (service is null || !Revisions.WasRolledBack(service))
             return new(RolloutStage.Replaced);
@@ -44,10 +44,10 @@ public static class DeploymentProgress
         return new(status.IsInProgress ? RolloutStage.Pending : RolloutStage.Failed, status.Message);
     }
 
-    private static RolloutStatus Of(ReconcileContext context, ServiceRollout rollout, CrashLoops loops)
+    private static RolloutStatus Of(ReconcileContext context, ServiceRollout rollout, CrashLoops crashLoops)
     {
         var status = rollout.Decide();
-        if (status.Stage == RolloutStage.Pending && loops.Of(rollout) is { } crashes)
+        if (status.Stage == RolloutStage.Pending && crashLoops.StatusOf(rollout) is { } crashes)
             return crashes with { WakeAt = status.WakeAt ?? crashes.WakeAt };
         // Another service still serves the pending HTTP routes, until this one has taken them over.
         return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty

@@ -51,17 +51,17 @@ public static class Pruning
             return [];
         foreach (var service in deployment.Services.Select(state.ServiceNamed).OfType<Service>())
         {
-            ServiceTask[] refused = [.. state.TasksOf(service.Id).Values
-                .Where(task => task.Desired <= TaskState.Complete && HeldResources.IsRefused(task))];
-            if (refused.Length == 0 || BlockersOf(context, refused, pruned) is not { } blockers)
+            ServiceTask[] unplaced = [.. state.TasksOf(service.Id).Values
+                .Where(task => task.Desired <= TaskState.Complete && HeldResources.FitsNoNode(task))];
+            if (unplaced.Length == 0 || BlockersOf(context, unplaced, pruned) is not { } blockers)
                 continue;
-            return MustWait(state, revision) ? [] : [Change.Require(revision), .. Remove(context, blockers)];
+            return WouldInterrupt(state, revision) ? [] : [Change.Require(revision), .. Remove(context, blockers)];
         }
         return [];
     }
 
     /// <returns>a minimal set of services whose removal lets a task fit; null if that is useless or needless</returns>
-    private static List<Service>? BlockersOf(ReconcileContext context, ServiceTask[] refused, List<Service> pruned)
+    private static List<Service>? BlockersOf(ReconcileContext context, ServiceTask[] unplaced, List<Service> pruned)
     {
         var state = context.State;
         if (!FitsWithout(pruned) || FitsWithout([]))
@@ -74,7 +74,7 @@ public static class Pruning
 
         // Tasks that are stopping release their resources without a further removal.
         bool FitsWithout(List<Service> removed) => HeldResources.Placeable(
-            state.Unscoped, context.Now, refused, removed.SelectMany(service => state.TasksOf(service.Id).Values)
+            state.Unscoped, context.Now, unplaced, removed.SelectMany(service => state.TasksOf(service.Id).Values)
                 .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
     }
 
@@ -83,7 +83,7 @@ public static class Pruning
     {
         var state = context.State;
         var remaining = Remaining(state, revision).ToList();
-        if (MustWait(state, revision))
+        if (WouldInterrupt(state, revision))
             return [];
         var inUse = new InUse(state);
         var pruned = remaining.Select(value => value.Key).ToHashSet(StringComparer.Ordinal);
@@ -109,7 +109,7 @@ public static class Pruning
             .OfType<IStoreObject>();
 
     /// <summary>A removal would interrupt a one-shot job, such as a database migration, or a volume restore.</summary>
-    private static bool MustWait(StateSnapshot state, StackRevision revision)
+    private static bool WouldInterrupt(StateSnapshot state, StackRevision revision)
     {
         var pruned = Remaining(state, revision).OfType<Service>().ToList();
         return pruned.Count > 0 && (OneShots.RunningIn(state, revision.Stack).Count > 0
@@ -118,7 +118,7 @@ public static class Pruning
     }
 
     private static IEnumerable<Change> Remove(ReconcileContext context, List<Service> services) =>
-        services.SelectMany(service => RemovalOrder.Begin(context.State, service, context.Now));
+        services.SelectMany(service => RemovalOrder.RemovalChanges(context.State, service, context.Now));
 
     private static IEnumerable<Change> Remove(ReconcileContext context, IStoreObject value)
     {

@@ -60,14 +60,14 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             { State: UpdateState.Paused, Canary: > 0, HasFailed: false } canary =>
                 new(RolloutStage.AwaitsPromotion, canary.Message),
             { IsPaused: true } paused => new(RolloutStage.Failed, paused.Message),
-            { IsInProgress: true } status => new(RolloutStage.Pending, OneShotReason ?? status.Message),
+            { IsInProgress: true } status => new(RolloutStage.Pending, AwaitedJobReason ?? status.Message),
             _ => OfTasks(),
         };
     }
 
     /// <summary>The task has replaced a crashed one, and has not yet run longer than its predecessors.</summary>
-    public bool IsUnproven(ServiceTask task) =>
-        HasCrashed(task) && !(task.Status.IsServing && ProvenAt(task) <= context.Now);
+    public bool IsRecovering(ServiceTask task) =>
+        HasCrashed(task) && !(task.Status.IsServing && RecoveredAt(task) <= context.Now);
 
     private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
@@ -81,7 +81,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             ? Monitor
             : StableTime;
 
-    private string? OneShotReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
+    private string? AwaitedJobReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
 
     /// <summary>Scheduled runs do not belong to a deployment.</summary>
     private RolloutStatus OfJob()
@@ -90,7 +90,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             return RolloutStatus.Ready;
         return run.Outcome switch
         {
-            JobOutcome.Open => new(RolloutStage.Pending, OneShotReason ?? ""),
+            JobOutcome.Open => new(RolloutStage.Pending, AwaitedJobReason ?? ""),
             JobOutcome.Complete => RolloutStatus.Ready,
             _ => new(RolloutStage.Failed, $"the job's run has not completed: {run.Message}"),
         };
@@ -100,11 +100,11 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     {
         if (Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task)) is { } ended)
             return new(RolloutStage.Failed, $"task {ended.Id} has failed and is not restarted: {ended.Status.Error}");
-        if (Tasks.Count < Active.Count || !Tasks.TrueForAll(IsDone)
+        if (Tasks.Count < Active.Count || !Tasks.TrueForAll(IsReadyOrDone)
             || _state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task)))
-            return new(RolloutStage.Pending, OneShotReason ?? "");
+            return new(RolloutStage.Pending, AwaitedJobReason ?? "");
         var stableAt = Tasks.Where(task => task.Status.IsServing)
-            .Max(task => HasCrashed(task) ? ProvenAt(task) : task.RunningSince + MinRunTime);
+            .Max(task => HasCrashed(task) ? RecoveredAt(task) : task.RunningSince + MinRunTime);
         if (stableAt > context.Now)
             return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
         var isComplete = service.Spec.Mode.IsPerNode
@@ -114,7 +114,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     }
 
     /// <summary>A migration must run to completion. Any other task may also be ready on a live node.</summary>
-    private bool IsDone(ServiceTask task) => task.Status.State == TaskState.Complete
+    private bool IsReadyOrDone(ServiceTask task) => task.Status.State == TaskState.Complete
         ? Restarts.IsFinal(_state, task)
         : task.Status.IsServing && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
 
@@ -124,7 +124,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         : task.Restart is { Failures: > 0 } restart && (restart.Failures > 1 || restart.NotBefore > since);
 
     /// <summary>When the task has outlived its crashed predecessors. Restarts in place record no run times.</summary>
-    private DateTimeOffset ProvenAt(ServiceTask task)
+    private DateTimeOffset RecoveredAt(ServiceTask task)
     {
         if (task.Status.Restarts > 0)
             return task.Meta.UpdatedAt + Monitor;

@@ -41,7 +41,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             if (Newest is { RollbackTo: { } target } and ({ IsOpen: true } or { Deployment.WasReady: false }))
                 return target;
             var earlier = All.SkipLast(1).ToList();
-            return (earlier.FindLast(IsProven) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
+            return (earlier.FindLast(IsKnownGood) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
         }
     }
 
@@ -83,7 +83,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>The closed revisions, plus a new one if the current state differs from the last of them.</summary>
     public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
-        var next = All.Where(rev => !rev.IsOpen).Select(rev => IsBroken(rev) ? AsFailed(rev) : rev).ToList();
+        var next = All.Where(rev => !rev.IsOpen).Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
         if (!Differs(LastClosed))
             return next;
         var current = Record(Open ?? new StackRevision
@@ -95,7 +95,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         next.Add(wasInterrupted || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
         return next;
 
-        bool IsBroken(StackRevision rev) => HasFailed(rev)
+        bool IsFailedOrStuck(StackRevision rev) => HasFailed(rev)
             || (rev.Deployment is null && rev.Number == Newest!.Number && Untracked.HasStuckUpdate(rev, now));
 
         static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
@@ -132,7 +132,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
         StackRevision Tracked(StackRevision revision) => state.Format < Formats.Version05
             ? revision
-            : DeploymentLifecycle.Tracked(
+            : DeploymentLifecycle.WithDeployment(
                 revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
     }
 
@@ -143,7 +143,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         ulong?[] needed =
         [
             next.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
-            next.SkipLast(1).LastOrDefault(IsProven)?.Number,
+            next.SkipLast(1).LastOrDefault(IsKnownGood)?.Number,
             next.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
         ];
         var expired = next.Where(rev => !rev.IsOpen).SkipLast(MaxKept)
@@ -160,17 +160,17 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     }
 
     /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
-    private bool IsProven(StackRevision revision)
+    private bool IsKnownGood(StackRevision revision)
     {
         if (revision is not { RollbackTo: null, Deployment: { } deployment })
             return revision.HasSucceeded;
         // A partial deployment also records the stack's other services, without waiting for them.
         var untouched = revision.Services.ExceptBy(deployment.Services, service => service.Spec.Name);
-        return revision.HasSucceeded && !untouched.Any(service => IsUnproven(service.Spec, revision.Number));
+        return revision.HasSucceeded && !untouched.Any(service => IsLeftOver(service.Spec, revision.Number));
     }
 
     /// <summary>Services that run to completion do not count: a rollback keeps those of a failed revision.</summary>
-    private bool IsUnproven(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
+    private bool IsLeftOver(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
         && All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(spec.Name) == true)
             is { HasSucceeded: false } failed
         && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));

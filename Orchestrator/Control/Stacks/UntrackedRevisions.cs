@@ -7,13 +7,13 @@ namespace Orchestrator.Control.Stacks;
 /// Infers from its services whether a stack's newest revision has failed. This is needed for a revision without a
 /// <see cref="Deployment"/> (the record of its outcome), which was stored while a manager had version 0.4. Pure.
 /// </summary>
-internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<StackRevision> all)
+internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<StackRevision> history)
 {
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 
     /// <summary>The services that the revision changed. A rollback keeps a failed one-shot service unchanged.</summary>
     private IEnumerable<RecordedService> ChangedBy(StackRevision revision) =>
-        revision.RollbackTo is not null && all.LastOrDefault(row => row.Number < revision.Number) is { } earlier
+        revision.RollbackTo is not null && history.LastOrDefault(row => row.Number < revision.Number) is { } earlier
             ? revision.Services.ExceptBy(
                 earlier.Services.Select(row => (row.Spec.Name, row.Revision)), row => (row.Spec.Name, row.Revision))
             : revision.Services;
@@ -42,7 +42,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
         var tasks = state.TasksOf(service.Id).Values;
         return tasks.Any(TaskEnds.HasFailed)
             && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown)
-            && all.LastOrDefault(row => row.Number < revision.Number) is { } earlier
+            && history.LastOrDefault(row => row.Number < revision.Number) is { } earlier
             && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
     }
 

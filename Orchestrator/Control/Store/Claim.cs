@@ -78,7 +78,7 @@ public static class Claim
         Node { Number: not 0 } node => [Node(node.Number)],
         Service service => OfService(service),
         ServiceRevision revision => OfRevision(revision),
-        ServiceTask { Addresses.IsEmpty: false } task when TaskTable.HoldsNode(task) => OfAddresses(task.Addresses),
+        ServiceTask { Addresses.IsEmpty: false } task when TaskTable.OccupiesNode(task) => OfAddresses(task.Addresses),
         AttachedContainer container => OfAddresses([container.Address]),
         ServiceNameRecord { Address: { } address } => OfAddresses([address]),
         ServiceNameRecord name => [OnNetwork(name.Spec.Network) + name.Id],
@@ -182,5 +182,5 @@ internal sealed class ClaimTable(SortedMap<string> claims)
 
     private static bool HaveSameClaims(ServiceTask? old, ServiceTask task) => old is null
         ? task.Addresses.IsEmpty
-        : TaskTable.HoldsNode(old) == TaskTable.HoldsNode(task) && old.Addresses.SequenceEqual(task.Addresses);
+        : TaskTable.OccupiesNode(old) == TaskTable.OccupiesNode(task) && old.Addresses.SequenceEqual(task.Addresses);
 }

@@ -46,7 +46,7 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
     }
 
     private static (ulong Revision, bool IsLeaving)? UseOf(ServiceTask? task) =>
-        task is not null && TaskTable.HoldsNode(task) ? (task.Revision, IsLeaving(task)) : null;
+        task is not null && TaskTable.OccupiesNode(task) ? (task.Revision, IsLeaving(task)) : null;
 
     private void Add(ServiceSpec spec, bool isLeaving, int sign)
     {

@@ -51,7 +51,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
         if (!GatewayOptions.Domains.IsSet(service.Spec))
             yield break;
         foreach (var route in GatewayOptions.RoutesOf(service.Spec))
-            yield return OnRoute(route.Host, route.Path) + service.Key;
+            yield return RoutePrefix(route.Host, route.Path) + service.Key;
     }
 
     /// <summary>Only these changes are checked, so that a stored conflict does not block all other updates.</summary>
@@ -69,7 +69,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
     /// <summary>Any service with a domain; null if there is none.</summary>
     public Service? AnyOwner() => Owners(Routes).FirstOrDefault();
 
-    public Service? OwnerOf(string host, string path) => Owners(OnRoute(host, path)).FirstOrDefault();
+    public Service? OwnerOf(string host, string path) => Owners(RoutePrefix(host, path)).FirstOrDefault();
 
     /// <summary>The services and standalone containers that cannot exist together with any domain.</summary>
     public IEnumerable<IStoreObject> PublishersOf(GatewayPlacement gateway) =>
@@ -91,7 +91,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
         if (hostConflict is not null)
             return hostConflict;
         foreach (var own in routes)
-            if (Owners(OnRoute(own.Host, own.Path), service).FirstOrDefault() is { } owner)
+            if (Owners(RoutePrefix(own.Host, own.Path), service).FirstOrDefault() is { } owner)
                 return new(RouteConflictKind.SameRoute, GatewayOptions.NameOf(own), owner);
         return PublishersOf(gateway).Where(other => other.Key != service.Key)
             .Select(other => new RouteConflict(RouteConflictKind.PortPublished, "", other)).FirstOrDefault();
@@ -100,9 +100,9 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
     private RouteConflict? ConflictOfHost(Service service, string host)
     {
         // All services of a host have the same namespace and TLS mode, so checking one is enough.
-        var peer = Owners(OnHost(host), service).FirstOrDefault();
+        var peer = Owners(HostPrefix(host), service).FirstOrDefault();
         var overlapping = !host.Contains('.') ? []
-            : Owners(DomainName.IsWildcard(host) ? OnParent(host) : $"{OnParent(host)}*/", service);
+            : Owners(DomainName.IsWildcard(host) ? ParentPrefix(host) : $"{ParentPrefix(host)}*/", service);
         if (overlapping.Prepend(peer).FirstOrDefault(other => other is not null
             && other.Namespace != service.Namespace) is { } foreign)
             return new(RouteConflictKind.OtherNamespace, host, foreign);
@@ -119,9 +119,9 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
         option.TextIn(old.Spec) != option.TextIn(service.Spec);
 
     /// <summary>The first label comes last, so that a wildcard and the hosts that it matches are adjacent.</summary>
-    private static string OnParent(string host) => $"{Routes}{host.Split('.', 2).ElementAtOrDefault(1)}/";
+    private static string ParentPrefix(string host) => $"{Routes}{host.Split('.', 2).ElementAtOrDefault(1)}/";
 
-    private static string OnHost(string host) => $"{OnParent(host)}{host.Split('.', 2)[0]}/";
+    private static string HostPrefix(string host) => $"{ParentPrefix(host)}{host.Split('.', 2)[0]}/";
 
-    private static string OnRoute(string host, string path) => $"{OnHost(host)}{path}#";
+    private static string RoutePrefix(string host, string path) => $"{HostPrefix(host)}{path}#";
 }

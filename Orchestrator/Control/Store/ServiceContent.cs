@@ -26,7 +26,7 @@ public sealed record ServiceContent
     private IEnumerable<KeyValuePair<string, int>> EachPlaced()
     {
         foreach (var task in Tasks.Values)
-            if (TaskTable.HoldsNode(task))
+            if (TaskTable.OccupiesNode(task))
                 yield return KeyValuePair.Create(task.NodeId!.Value.Value, 1);
     }
 }

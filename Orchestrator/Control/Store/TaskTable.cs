@@ -93,9 +93,9 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 
     private void PutSharer(ServiceTask? old, ServiceTask task)
     {
-        if (!ReferenceEquals(old?.Grant, task.Grant) || !HoldsNode(task))
+        if (!ReferenceEquals(old?.Grant, task.Grant) || !OccupiesNode(task))
             RemoveSharer(old);
-        if (task.Grant is { Shared.IsEmpty: false } grant && HoldsNode(task))
+        if (task.Grant is { Shared.IsEmpty: false } grant && OccupiesNode(task))
             foreach (var shared in grant.Shared)
                 _sharers.Open(shared.TaskId.Value)[task.Key] = task;
     }
@@ -118,12 +118,12 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     private static (NodeId? Node, bool Holds, ulong Revision) UseOf(ServiceTask task) =>
         (task.NodeId, task.Status.State.HoldsResources(), task.Revision);
 
-    public static bool HoldsNode(ServiceTask task) =>
+    public static bool OccupiesNode(ServiceTask task) =>
         task.NodeId is not null && task.Status.State.HoldsResources();
 
     private void AddUsage(ServiceTask? task, ServiceContentBuilder content, int sign)
     {
-        if (task is null || !HoldsNode(task))
+        if (task is null || !OccupiesNode(task))
             return;
         var node = task.NodeId!.Value;
         ref var usage = ref CollectionsMarshal.GetValueRefOrAddDefault(_usage, node.Value, out _);

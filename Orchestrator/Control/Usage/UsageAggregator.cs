@@ -13,8 +13,8 @@ public sealed class UsageAggregator
     private const int StalePeriods = 3;
 
     private readonly Dictionary<NodeId, Entry> _nodes = [];
-    private readonly TypicalUsage _typical = new();
-    private TimeSpan? _typicalAt;
+    private readonly TypicalUsage _serviceAverages = new();
+    private TimeSpan? _averagedAt;
     private object? _services;
     private bool _hasAutoscaling;
 
@@ -40,17 +40,17 @@ public sealed class UsageAggregator
             if (elapsed - entry.Elapsed > StalePeriods * (entry.Period > Period ? entry.Period : Period)
                 || state.Node(node) is not { IsDown: false })
                 _nodes.Remove(node);
-        if (_typicalAt is null || elapsed - _typicalAt >= Period)
+        if (_averagedAt is null || elapsed - _averagedAt >= Period)
         {
-            _typical.Update(_nodes.Values.Select(entry => entry.Sample), state, Period, elapsed);
-            _typicalAt = elapsed;
+            _serviceAverages.Update(_nodes.Values.Select(entry => entry.Sample), state, Period, elapsed);
+            _averagedAt = elapsed;
         }
         return new UsageSnapshot
         {
             At = now,
             Period = Period,
             Nodes = _nodes.ToDictionary(pair => pair.Key, pair => pair.Value.Sample),
-            Typical = _typical.Current,
+            Typical = _serviceAverages.Current,
             Requests = SumRequests(),
             HasAllRequests = _nodes.Count > 0 && state.Nodes.Values.All(HasReportedRequests),
         };

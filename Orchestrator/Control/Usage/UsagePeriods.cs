@@ -7,11 +7,11 @@ public static class UsagePeriods
 {
     private const double ReportsPerSecond = 100;
     private const double TaskSamplesPerSecond = 5000;
-    private const double WithAutoscaling = 2;
-    private const double WithoutAutoscaling = 5;
+    private const double MinSecondsAutoscaled = 2;
+    private const double MinSeconds = 5;
 
     /// <summary>Every change is sent to all nodes, so a period shrinks only with this margin.</summary>
-    private const double Margin = 1.2;
+    private const double Hysteresis = 1.2;
 
     /// <summary>Tolerance, so that a round number of workers plus the managers still gets the shorter period.</summary>
     private const double Slack = 1.02;
@@ -23,9 +23,9 @@ public static class UsagePeriods
     /// <param name="current">zero if there is none yet</param>
     public static TimeSpan Next(TimeSpan current, int nodes, int tasks, bool hasAutoscaling)
     {
-        var shortest = hasAutoscaling ? WithAutoscaling : WithoutAutoscaling;
+        var shortest = hasAutoscaling ? MinSecondsAutoscaled : MinSeconds;
         var needed = Math.Max(nodes / ReportsPerSecond, tasks / TaskSamplesPerSecond);
-        return TimeSpan.FromSeconds(Math.Clamp(current.TotalSeconds, StepFor(needed), StepFor(needed * Margin)));
+        return TimeSpan.FromSeconds(Math.Clamp(current.TotalSeconds, StepFor(needed), StepFor(needed * Hysteresis)));
 
         double StepFor(double seconds) =>
             Steps.FirstOrDefault(step => step >= Math.Max(seconds / Slack, shortest), Steps[^1]);

@@ -13,18 +13,18 @@ public static class CurrentCopies
     /// <summary>The bound copy, or else the per-node copies; empty if the cluster does not track the name.</summary>
     public static Volume[] Of(StateSnapshot state, string name)
     {
-        var active = RowsOf(state, name).Where(copy => copy.IsActive).ToArray();
+        var active = CopiesOf(state, name).Where(copy => copy.IsActive).ToArray();
         return Array.Find(active, copy => copy.IsBound) is { } bound ? [bound] : active;
     }
 
     /// <summary>The engine volume that a container on this node mounts for the name, or why it may not.</summary>
     public static ResolvedVolume On(StateSnapshot state, NodeId node, string name)
     {
-        var copies = RowsOf(state, name).ToArray();
+        var copies = CopiesOf(state, name).ToArray();
         var unchanged = new ResolvedVolume { Name = name, EngineName = name };
         // After a cluster restore, the state may lack copies until the nodes have reported their volumes.
         if (PendingReports.IsAwaited(state.Node(node)))
-            return unchanged with { Refusal = PendingReports.TextOf(state.Node(node)!) };
+            return unchanged with { Refusal = PendingReports.WaitMessage(state.Node(node)!) };
         var restoreWait = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
         if (Array.Find(copies, copy => copy.IsActive && copy.NodeId == node) is { } own)
             return unchanged with { EngineName = own.EngineName, Refusal = restoreWait ?? RefusalFor(state, own) };
@@ -70,7 +70,7 @@ public static class CurrentCopies
     }
 
     /// <summary>Omits the copies that were deleted through Docker and that no service needs.</summary>
-    private static IEnumerable<Volume> RowsOf(StateSnapshot state, string name) =>
+    private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) =>
         state.Volumes.StartingWith($"{name}/").Select(row => row.Value)
             .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
 

@@ -19,11 +19,11 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     private const int MaxAlternatives = 20;
     private const int MaxEarlierPaths = 50;
 
-    private readonly SortedDictionary<string, PlacementRecord> _rows = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, PlacementRecord> _records = new(StringComparer.Ordinal);
 
     public List<string> Warnings { get; } = [];
 
-    public IEnumerable<PlacementRecord> Records => _rows.Values;
+    public IEnumerable<PlacementRecord> Records => _records.Values;
 
     /// <summary>A new service that mounts a pinned path by its absolute name runs where that path is.</summary>
     public static IEnumerable<Change> Inherit(StateSnapshot state, ServiceSpec spec, DateTimeOffset now)
@@ -31,115 +31,115 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (state.Placements.IsEmpty || !HostPathPins.HostPathsOf(spec).Any()
             || HostPathPins.Of(state, spec) is not null)
             return [];
-        var user = new ServicePaths(spec, HostPathPins.HostPathsOf(spec));
+        var service = new ServicePaths(spec, HostPathPins.HostPathsOf(spec));
         var pin = HostPathPins.RecordsIn(state, spec.Namespace).Select(row => row.Pin!).FirstOrDefault(
-            item => item.IsConfirmed && item.Paths.Any(user.Overlaps) && MayRunOn(item, user, state));
-        if (pin is null || user.AllowsFailover || user.NeedsSeveralNodes)
+            item => item.IsConfirmed && item.Paths.Any(service.Overlaps) && MayRunOn(item, service, state));
+        if (pin is null || service.AllowsFailover || service.NeedsSeveralNodes)
             return [];
-        pin = pin with { Paths = user.Paths.RemoveAll(path => !pin.Overlaps(path.Source)) };
+        pin = pin with { Paths = service.Paths.RemoveAll(path => !pin.Overlaps(path.Source)) };
         return PlacementRecords.Changes(state, [PlacementRecords.RowOf(state, spec, now) with { Pin = pin }], now);
     }
 
-    public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> users)
+    public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> services)
     {
-        var withoutFailover = users.Where(user => !user.AllowsFailover).ToList();
-        foreach (var user in withoutFailover.Where(one => one.NeedsSeveralNodes && !one.Paths.IsEmpty))
-            if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
+        var withoutFailover = services.Where(service => !service.AllowsFailover).ToList();
+        foreach (var service in withoutFailover.Where(one => one.NeedsSeveralNodes && !one.Paths.IsEmpty))
+            if (state.ServiceNamed(service.Spec.Name) is null && state.Nodes.Count > 1)
                 Warnings.Add(
-                    $"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
+                    $"{service.Spec.Name} runs on several nodes, so {service.Paths[0].Source} is bound to none: "
                     + "each node needs its own copy. For a file, use a config instead");
-        foreach (var group in ServicePaths.Groups(withoutFailover.Where(user => !user.NeedsSeveralNodes)))
+        foreach (var group in ServicePaths.Groups(withoutFailover.Where(service => !service.NeedsSeveralNodes)))
         {
-            var unpinned = group.Where(user => !TryKeepPin(user) && !StaysUnpinned(user)).ToList();
+            var unpinned = group.Where(service => !TryKeepPin(service) && !StaysUnpinned(service)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
-            foreach (var user in unpinned.OrderBy(one => one.Paths.IsEmpty).ThenBy(one => NodesFor([one]).Count))
-                Choose(user, group);
+            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty).ThenBy(one => NodesFor([one]).Count))
+                ChoosePin(service, group);
         }
-        return PlacementRecords.Changes(state, _rows.Values, now);
+        return PlacementRecords.Changes(state, _records.Values, now);
     }
 
     /// <summary>True also if the pin's node was removed: the service then waits for its data.</summary>
-    private static bool MayRunOn(HostPathPin pin, ServicePaths user, StateSnapshot state) =>
-        state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, user.Spec);
+    private static bool MayRunOn(HostPathPin pin, ServicePaths service, StateSnapshot state) =>
+        state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, service.Spec);
 
     /// <returns>false if the service is not pinned yet</returns>
-    private bool TryKeepPin(ServicePaths user)
+    private bool TryKeepPin(ServicePaths service)
     {
-        if (user.Paths.IsEmpty || HostPathPins.StoredFor(state, user.Spec) is not { Paths.IsEmpty: false } pin)
+        if (service.Paths.IsEmpty || HostPathPins.StoredFor(state, service.Spec) is not { Paths.IsEmpty: false } pin)
             return false;
-        var exists = state.ServiceNamed(user.Spec.Name) is not null;
+        var exists = state.ServiceNamed(service.Spec.Name) is not null;
         // A confirmed pin also passes to a recreated service with the same paths. A guess must still fit the spec.
         var isKept = pin.IsConfirmed
-            ? exists || pin.Paths.Any(old => user.Overlaps(old) || user.Paths.Any(path => path.Name == old.Name))
-            : exists && MayRunOn(pin, user, state);
+            ? exists || pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(path => path.Name == old.Name))
+            : exists && MayRunOn(pin, service, state);
         if (!isKept)
             return false;
-        var earlier = pin.Paths.ExceptBy(user.Paths.Select(path => path.Source), path => path.Source);
-        Put(user, pin with { Paths = [.. user.Paths, .. earlier.Take(MaxEarlierPaths)] });
+        var earlier = pin.Paths.ExceptBy(service.Paths.Select(path => path.Source), path => path.Source);
+        Put(service, pin with { Paths = [.. service.Paths, .. earlier.Take(MaxEarlierPaths)] });
         return true;
     }
 
     /// <summary>The service already runs without a pin, so its data may be on any node.</summary>
-    private bool StaysUnpinned(ServicePaths user)
+    private bool StaysUnpinned(ServicePaths service)
     {
-        if (LastNodesOf(user.Spec).Skip(1).Any())
+        if (LastNodesOf(service.Spec).Skip(1).Any())
             return true; // it has written on several nodes
-        if (state.ServiceNamed(user.Spec.Name)?.Spec is not { } stored)
+        if (state.ServiceNamed(service.Spec.Name)?.Spec is not { } stored)
             return false;
-        if (user.Paths.IsEmpty)
+        if (service.Paths.IsEmpty)
             return true;
         if (ServiceOptions.VolumeFailover.Of(stored) || HostPathPins.Of(state, stored) is not null)
             return false;
         // True if the running service already binds these sources, or binds others at the same targets.
-        var targets = user.Spec.Template.AllMounts()
-            .Where(mount => user.Paths.Any(path => path.Source == MountPaths.HostPathOf(mount)))
+        var targets = service.Spec.Template.AllMounts()
+            .Where(mount => service.Paths.Any(path => path.Source == MountPaths.HostPathOf(mount)))
             .Select(mount => mount.Target).ToHashSet();
-        return HostPathPins.HostPathsOf(stored).Any(user.Overlaps)
+        return HostPathPins.HostPathsOf(stored).Any(service.Overlaps)
             || stored.Template.AllMounts().Any(mount => mount.Type == MountType.Bind && targets.Contains(mount.Target));
     }
 
-    private void Choose(ServicePaths user, List<ServicePaths> group)
+    private void ChoosePin(ServicePaths service, List<ServicePaths> group)
     {
         // A service that has dropped its paths keeps their record, in case it mounts them again.
-        if (user.Paths.IsEmpty && HostPathPins.StoredFor(state, user.Spec) is { IsConfirmed: true })
+        if (service.Paths.IsEmpty && HostPathPins.StoredFor(state, service.Spec) is { IsConfirmed: true })
             return;
-        var atOrigin = PinTo(origin) with { Paths = user.Paths };
-        var stored = HostPathPins.RecordsIn(state, user.Spec.Namespace)
+        var atOrigin = PinTo(origin) with { Paths = service.Paths };
+        var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
             .Where(row => row.Pin!.IsConfirmed || state.ServiceNamed(row.DisplayName) is not null);
-        var sharers = _rows.Values.UnionBy(stored, row => row.Key)
-            .Where(row => row.Key != user.Key && row.Pin!.Paths.Any(user.Overlaps))
+        var sharers = _records.Values.UnionBy(stored, row => row.Key)
+            .Where(row => row.Key != service.Key && row.Pin!.Paths.Any(service.Overlaps))
             .OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!)).ToList();
         // By preference: the node of its own data, of services with the same paths, of its group, of its group's data.
-        var candidates = DataNodesOf(user).Select(PinTo)
+        var candidates = DataNodesOf(service).Select(PinTo)
             .Concat(sharers.Select(row => row.Pin!))
-            .Concat(group.Select(other => _rows.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>())
+            .Concat(group.Select(other => _records.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>())
             .Concat(group.SelectMany(DataNodesOf).Select(PinTo));
-        var pin = candidates.FirstOrDefault(item => MayRunOn(item, user, state)) ?? NewPin(user, group);
-        Put(user, pin with { Paths = user.Paths });
-        if (!user.Paths.IsEmpty)
-            AddWarnings(user, pin, sharers.FindAll(row => HostPathPins.ShareData(atOrigin, row.Pin!)));
+        var pin = candidates.FirstOrDefault(item => MayRunOn(item, service, state)) ?? NewPin(service, group);
+        Put(service, pin with { Paths = service.Paths });
+        if (!service.Paths.IsEmpty)
+            AddWarnings(service, pin, sharers.FindAll(row => HostPathPins.ShareData(atOrigin, row.Pin!)));
     }
 
-    private void AddWarnings(ServicePaths user, HostPathPin pin, List<PlacementRecord> sharers)
+    private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> sharers)
     {
-        var (name, source) = (user.Spec.Name, user.Paths[0].Source);
+        var (name, source) = (service.Spec.Name, service.Paths[0].Source);
         if (sharers.Find(row => row.Pin!.NodeId != pin.NodeId) is { } peer)
             Warnings.Add($"{name} and {peer.DisplayName} mount the same path, but constraints or volumes keep them on "
                 + $"nodes {pin.Hostname} and {peer.Pin!.Hostname}: they will not see each other's files");
-        foreach (var nodes in user.NodesWithContent.Where(nodes => !nodes.Contains(pin.Hostname)))
+        foreach (var nodes in service.NodesWithContent.Where(nodes => !nodes.Contains(pin.Hostname)))
             Warnings.Add($"{name} starts on node {pin.Hostname}, but {nodes.Key} has content only on "
                 + $"{string.Join(", ", nodes)}. To use that data, run: swarmnet volume reset --node {nodes.First()} "
-                + $"{ShellWords.Quote(nodes.Key)}{Namespaces.Flag(user.Spec.Namespace)}");
-        if (AutoscaleOptions.MaxConcurrency(user.Spec) > 1 && state.Nodes.Count > 1)
+                + $"{ShellWords.Quote(nodes.Key)}{Namespaces.Flag(service.Spec.Namespace)}");
+        if (AutoscaleOptions.MaxConcurrency(service.Spec) > 1 && state.Nodes.Count > 1)
             Warnings.Add($"all replicas of {name} run on the node that has {source}. If every node has it, set "
                 + $"{ServiceOptions.VolumeFailover.Label}: \"true\" under deploy.labels");
     }
 
-    private HostPathPin NewPin(ServicePaths user, List<ServicePaths> group)
+    private HostPathPin NewPin(ServicePaths service, List<ServicePaths> group)
     {
         var nodes = NodesFor(group);
         if (nodes.Count == 0)
-            nodes = NodesFor([user]);
+            nodes = NodesFor([service]);
         // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.
         if (nodes.Count > 0 && group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
             nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
@@ -152,18 +152,18 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
     }
 
-    private List<Node> NodesFor(List<ServicePaths> users) =>
+    private List<Node> NodesFor(List<ServicePaths> services) =>
     [
         .. state.Nodes.Values
             .Where(node => node.IsSchedulable || (isLocal && node.Id == origin.Id))
-            .Where(node => users.TrueForAll(user => PlacementFit.RejectionOf(node, user.Spec) is null))
+            .Where(node => services.TrueForAll(service => PlacementFit.RejectionOf(node, service.Spec) is null))
             .OrderBy(node => node.Id != origin.Id),
     ];
 
     /// <summary>The nodes where the service already has data.</summary>
-    private IEnumerable<Node> DataNodesOf(ServicePaths user) => user.Volumes
+    private IEnumerable<Node> DataNodesOf(ServicePaths service) => service.Volumes
         .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
-        .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(user.Spec));
+        .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(service.Spec));
 
     /// <summary>The nodes where tasks of this service name have written to unpinned host paths.</summary>
     private IEnumerable<Node> LastNodesOf(ServiceSpec spec)
@@ -177,6 +177,6 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private static HostPathPin PinTo(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
 
-    private void Put(ServicePaths user, HostPathPin pin) =>
-        _rows[user.Key] = PlacementRecords.RowOf(state, user.Spec, now) with { Pin = pin };
+    private void Put(ServicePaths service, HostPathPin pin) =>
+        _records[service.Key] = PlacementRecords.RowOf(state, service.Spec, now) with { Pin = pin };
 }

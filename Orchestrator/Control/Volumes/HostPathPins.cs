@@ -33,18 +33,18 @@ public static class HostPathPins
 
     /// <summary>The records of a namespace that have pinned paths, including those of removed services.</summary>
     public static IEnumerable<PlacementRecord> RecordsIn(StateSnapshot state, string ns) =>
-        state.Placements.Values.Where(row => row.Pin is { Paths.IsEmpty: false } && row.Namespace == ns);
+        state.Placements.Values.Where(record => record.Pin is { Paths.IsEmpty: false } && record.Namespace == ns);
 
     /// <summary>Adds all records on the same node that share writable paths with these, directly or not.</summary>
     public static List<PlacementRecord> WithSharers(
         IEnumerable<PlacementRecord> first, IEnumerable<PlacementRecord> all)
     {
         var group = first.ToList();
-        var others = all.ExceptBy(group.Select(row => row.Key), row => row.Key).ToList();
+        var others = all.ExceptBy(group.Select(record => record.Key), record => record.Key).ToList();
         for (var at = 0; at < group.Count; at++)
         {
             var pin = group[at].Pin!;
-            var shares = others.ToLookup(row => row.Pin!.NodeId == pin.NodeId && ShareData(pin, row.Pin));
+            var shares = others.ToLookup(record => record.Pin!.NodeId == pin.NodeId && ShareData(pin, record.Pin));
             group.AddRange(shares[true]);
             others = [.. shares[false]];
         }
@@ -61,10 +61,10 @@ public static class HostPathPins
     {
         if (node is not { IsReady: true, Description.Volumes.FormerNodeIds: { IsEmpty: false } former })
             yield break;
-        foreach (var row in state.Placements.Values)
-            if (row.Pin is { } pin && former.Contains(pin.NodeId.Value)
+        foreach (var record in state.Placements.Values)
+            if (record.Pin is { } pin && former.Contains(pin.NodeId.Value)
                 && pin.Hostname == node.Description.Hostname && state.Node(pin.NodeId) is not { IsDown: false })
-                yield return Change.Update(row with { Pin = pin with { NodeId = node.Id } });
+                yield return Change.Update(record with { Pin = pin with { NodeId = node.Id } });
     }
 
     /// <summary>Confirms the pin when a task has run, or tries another node if a path is missing there.</summary>
@@ -73,18 +73,18 @@ public static class HostPathPins
     public static void UpdateFrom(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
     {
         var spec = state.SpecOf(task);
-        var row = Current(state.Placements[KeyOf(spec)]);
-        if (row.Pin is not { } pin || task.Desired > TaskState.Complete
+        var record = Current(state.Placements[KeyOf(spec)]);
+        if (record.Pin is not { } pin || task.Desired > TaskState.Complete
             || task.NodeId is not { } id || state.Node(id) is not { } node)
             return;
         if (VolumeMounts.HasRun(task))
         {
             // A pin without paths only chose the first node. With failover, a confirmed pin follows the task.
             if (pin.Paths.IsEmpty)
-                changed[row.Key] = row with { Pin = null };
+                changed[record.Key] = record with { Pin = null };
             else if (Of(state, spec) is not null
                 && (!pin.IsConfirmed || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never))
-                changed[row.Key] = row with { Pin = pin.ConfirmedOn(node) };
+                changed[record.Key] = record with { Pin = pin.ConfirmedOn(node) };
             return;
         }
         var isPathMissing = task.Status.State == TaskState.Rejected && id == pin.NodeId
@@ -92,7 +92,7 @@ public static class HostPathPins
         if (!isPathMissing)
             return;
         if (pin.Alternatives.Select(state.Node).FirstOrDefault(other => other is { IsSchedulable: true }) is { } next)
-            MovePins(WithSharers([row], RecordsIn(state, spec.Namespace).Select(Current)), id, next, changed);
+            MovePins(WithSharers([record], RecordsIn(state, spec.Namespace).Select(Current)), id, next, changed);
 
         PlacementRecord Current(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
     }
@@ -101,16 +101,16 @@ public static class HostPathPins
     private static void MovePins(
         List<PlacementRecord> group, NodeId previous, Node next, IDictionary<string, PlacementRecord> changed)
     {
-        if (!group.TrueForAll(row => row.Pin!.Alternatives.Contains(next.Id)))
+        if (!group.TrueForAll(record => record.Pin!.Alternatives.Contains(next.Id)))
             return;
-        foreach (var row in group)
-            changed[row.Key] = row with
+        foreach (var record in group)
+            changed[record.Key] = record with
             {
-                Pin = row.Pin! with
+                Pin = record.Pin! with
                 {
                     NodeId = next.Id,
                     Hostname = next.Description.Hostname,
-                    Alternatives = row.Pin.Alternatives.Remove(next.Id).Add(previous),
+                    Alternatives = record.Pin.Alternatives.Remove(next.Id).Add(previous),
                 },
             };
     }

@@ -15,36 +15,36 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     /// <summary>Also pins services that mount the path and have no pin yet.</summary>
     public List<PlacementRecord> PinTo(Node node)
     {
-        var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), row => row.Key).ToList();
+        var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), record => record.Key).ToList();
         var matching = Matching(all);
         // The path holds different data on each node, so only pins to unavailable nodes are moved.
-        if (matching.DistinctBy(row => row.Pin!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
+        if (matching.DistinctBy(record => record.Pin!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
             matching = matching.FindAll(IsLost);
-        var rows = HostPathPins.WithSharers(matching, all);
-        foreach (var service in rows.Select(row => state.ServiceNamed(row.DisplayName)).OfType<Service>())
+        var records = HostPathPins.WithSharers(matching, all);
+        foreach (var service in records.Select(record => state.ServiceNamed(record.DisplayName)).OfType<Service>())
             RequireStopped(service, node);
-        return rows.ConvertAll(row => row with { Pin = row.Pin!.ConfirmedOn(node) });
+        return records.ConvertAll(record => record with { Pin = record.Pin!.ConfirmedOn(node) });
 
-        bool IsLost(PlacementRecord row) => VolumeFailover.IsLost(state.Node(row.Pin!.NodeId));
+        bool IsLost(PlacementRecord record) => VolumeFailover.IsLost(state.Node(record.Pin!.NodeId));
     }
 
     /// <summary>The next deployment pins the path again.</summary>
     public List<PlacementRecord> Unpin()
     {
-        var rows = Matching(HostPathPins.RecordsIn(state, ns));
-        if (rows.Find(row => state.ServiceNamed(row.DisplayName) is not null) is { } used)
+        var records = Matching(HostPathPins.RecordsIn(state, ns));
+        if (records.Find(record => state.ServiceNamed(record.DisplayName) is not null) is { } inUse)
             throw StorageException.InUse(
-                $"path {path} belongs to service {used.DisplayName}: choose its new node with --node");
-        return rows.ConvertAll(row =>
+                $"path {path} belongs to service {inUse.DisplayName}: choose its new node with --node");
+        return records.ConvertAll(record =>
         {
-            var kept = row.Pin!.Paths.RemoveAll(item => MountSources.Overlap(item.Source, path));
-            return row with { Nodes = [], Pin = kept.IsEmpty ? null : row.Pin with { Paths = kept } };
+            var kept = record.Pin!.Paths.RemoveAll(item => MountSources.Overlap(item.Source, path));
+            return record with { Nodes = [], Pin = kept.IsEmpty ? null : record.Pin with { Paths = kept } };
         });
     }
 
-    private List<PlacementRecord> Matching(IEnumerable<PlacementRecord> rows)
+    private List<PlacementRecord> Matching(IEnumerable<PlacementRecord> records)
     {
-        var matching = rows.Where(row => row.Pin!.Overlaps(path)).ToList();
+        var matching = records.Where(record => record.Pin!.Overlaps(path)).ToList();
         return matching.Count > 0
             ? matching
             : throw StorageException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
@@ -53,12 +53,12 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     private IEnumerable<PlacementRecord> NewPins(Node node) =>
         from service in state.Services.Values
         where HostPathPins.Of(state, service.Spec) is null
-        let user = new ServicePaths(
+        let servicePaths = new ServicePaths(
             service.Spec, HostPathPins.HostPathsOf(service.Spec).Where(item => MountSources.Overlap(item.Source, path)))
-        where user is { Paths.IsEmpty: false, AllowsFailover: false, NeedsSeveralNodes: false }
+        where servicePaths is { Paths.IsEmpty: false, AllowsFailover: false, NeedsSeveralNodes: false }
         select PlacementRecords.RowOf(state, service.Spec, now) with
         {
-            Pin = new HostPathPin { NodeId = node.Id, Paths = user.Paths },
+            Pin = new HostPathPin { NodeId = node.Id, Paths = servicePaths.Paths },
         };
 
     /// <summary>Data that a task writes after the user has copied the path would be lost.</summary>

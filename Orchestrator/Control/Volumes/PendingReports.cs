@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Volumes;
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>Omits the old node IDs of hosts that have reported under a new one.</summary>
-    public Node[] Unreported => field ??=
+    public Node[] UnreportedNodes => field ??=
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
             .OrderBy(node => node.IsDown).ThenByDescending(node => node.Meta.Version),
@@ -23,7 +23,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     ];
 
     /// <summary>The volumes that a node has reported, and that <see cref="VolumeRecovery"/> will store next.</summary>
-    private HashSet<string> Unrecorded => field ??=
+    private HashSet<string> UnstoredVolumes => field ??=
     [
         .. state.Nodes.Values.Where(VolumeRecovery.AppliesTo)
             .SelectMany(node => new VolumeRecovery(state.Unscoped, node, now).Decide())
@@ -34,7 +34,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 
     public static bool LacksReport(Node node) => node.Description.Volumes is { IsFromBackup: true };
 
-    public static string TextOf(Node node) =>
+    public static string WaitMessage(Node node) =>
         $"node {node.Description.Hostname} has not reported its volumes since the cluster was restored: try again";
 
     /// <summary>Marks the node as not having reported its volumes since the restore.</summary>
@@ -61,7 +61,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         var copies = state.Volumes.StartingWith($"{name}/").Select(row => row.Value).ToList();
         if (copies.Exists(copy => copy.IsActive) && !copies.Exists(MayBeOutdated))
             return null;
-        if (Unreported is [var node, ..])
+        if (UnreportedNodes is [var node, ..])
         {
             var host = node.Description.Hostname;
             var noun = copies.Exists(copy => copy.IsActive) ? "a newer copy of volume" : "volume";
@@ -69,19 +69,19 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
                 + "since the cluster was restored";
             if (!node.IsDown)
                 return reason;
-            if (!failsOver && !copies.Exists(copy => WasResetWithout(node, copy)))
+            if (!failsOver && !copies.Exists(copy => WasResetWhileDown(node, copy)))
                 return $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}";
         }
-        return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.DisplayName(name)} is being added" : null;
+        return UnstoredVolumes.Contains(name) ? $"a copy of volume {EngineNames.DisplayName(name)} is being added" : null;
     }
 
     /// <summary>The copy became current before the restore. If it was replaced later, its node may not know.</summary>
     private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Forks is [.., var restore]
         && copy.Generation < restore.At.ToUnixTimeMilliseconds()
-        && state.Node(copy.NodeId) is { IsDown: false } && Unreported.Length > 0;
+        && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
 
     /// <summary>A user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
     /// <remarks>The generation is the time at which the copy last became current or stale.</remarks>
-    private static bool WasResetWithout(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
+    private static bool WasResetWhileDown(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
 }

@@ -18,7 +18,7 @@ public static class PlacementRecords
     private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
 
     /// <param name="tasks">the tasks with their new statuses</param>
-    public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
+    public static IEnumerable<Change> AfterStatuses(StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {
         SortedDictionary<string, PlacementRecord>? rows = null;
         foreach (var task in tasks)
@@ -33,7 +33,7 @@ public static class PlacementRecords
                 continue;
             rows ??= new(StringComparer.Ordinal);
             var name = HostPathPins.KeyOf(spec);
-            rows[name] = With(task, rows.GetValueOrDefault(name) ?? RowOf(state, spec, now));
+            rows[name] = WithNodeOf(task, rows.GetValueOrDefault(name) ?? RowOf(state, spec, now));
         }
         return rows is null ? [] : Changes(state, rows.Values, now);
     }
@@ -43,7 +43,7 @@ public static class PlacementRecords
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
     /// <summary>Records the task's node. A late report from a replaced task does not overwrite the slot.</summary>
-    private static PlacementRecord With(ServiceTask task, PlacementRecord row)
+    private static PlacementRecord WithNodeOf(ServiceTask task, PlacementRecord row)
     {
         if (row.NodeOf(task.Slot) is not null
             && task is not { Desired: <= TaskState.Complete, Status.State: TaskState.Running or TaskState.Complete })

@@ -48,7 +48,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
             List<ServicePaths> group = [first];
             for (var i = 0; i < group.Count; i++) // a breadth-first search
             {
-                var linked = remaining.ToLookup(group[i].IsLinkedTo);
+                var linked = remaining.ToLookup(group[i].MustShareNodeWith);
                 group.AddRange(linked[true]);
                 remaining = [.. linked[false]];
             }
@@ -71,7 +71,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
 
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
 
-    private bool IsLinkedTo(ServicePaths other) => other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any()
+    private bool MustShareNodeWith(ServicePaths other) => other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any()
         || DependsOn(other) || other.DependsOn(this);
 
     private bool DependsOn(ServicePaths other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);

@@ -36,7 +36,7 @@ public sealed class SuspensionController : IController
     {
         var suspended = context.State.TasksOn(new NodeId(key)).Values
             .Where(task => task.Suspension is not null && Suspensions.IsStaying(task)).ToArray();
-        var changes = suspended.Select(task => Advance(context.State, task, context.Now)).OfType<ServiceTask>()
+        var changes = suspended.Select(task => RenewOrResume(context.State, task, context.Now)).OfType<ServiceTask>()
             .Select(Change.Update).ToImmutableArray();
         return new ControllerDecision(
             changes.IsEmpty ? [] : [new Transaction { Changes = changes }],
@@ -44,7 +44,7 @@ public sealed class SuspensionController : IController
     }
 
     /// <returns>null if the task is unchanged</returns>
-    private static ServiceTask? Advance(StateSnapshot state, ServiceTask task, DateTimeOffset now)
+    private static ServiceTask? RenewOrResume(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
         var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
         var copies = Suspensions.CopiesOf(state, task);

@@ -20,7 +20,7 @@ internal static class Tombstones
             return [];
         Node[] nodes =
         [
-            .. new PendingReports(state, now).Unreported,
+            .. new PendingReports(state, now).UnreportedNodes,
             .. state.Nodes.Values.Where(node => !PendingReports.LacksReport(node) && ReportsCopyOf(node, name)),
         ];
         foreach (var node in nodes)

@@ -9,6 +9,6 @@ public static class UnsavedData
         task.Status.ImageVolumes.Select(path => ImageVolumes.Warning(state.SpecOf(task), path));
 
     /// <returns>empty if no task that mounts this volume has such data</returns>
-    public static string WarningOf(StateSnapshot state, Volume copy) =>
-        string.Join("; ", VolumeHolds.UsersOf(state, copy).SelectMany(task => WarningsOf(state, task)).Distinct());
+    public static string WarningOf(StateSnapshot state, Volume volume) =>
+        string.Join("; ", VolumeHolds.UsersOf(state, volume).SelectMany(task => WarningsOf(state, task)).Distinct());
 }

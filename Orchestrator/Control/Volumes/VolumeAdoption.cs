@@ -29,7 +29,7 @@ public static class VolumeAdoption
                 draft.Put(draft.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
         }
         return draft.Changes.Concat(
-            PlacementRecords.After(state, state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt), now));
+            PlacementRecords.AfterStatuses(state, state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt), now));
     }
 
     /// <summary>Records the copy on the task's node, unless the task's slot has one already.</summary>

@@ -96,7 +96,7 @@ public sealed class VolumeController : IController
             VolumeHolds.Release(draft, volume);
         else if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
             return; // a volume restore is about to replace the copy, or may have to return to it
-        else if (isNodeLost && Rejoined(state, draft, volume) is { } rejoined)
+        else if (isNodeLost && FindRejoinedNode(state, draft, volume) is { } rejoined)
         {
             draft.Delete(volume);
             draft.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id });
@@ -104,7 +104,7 @@ public sealed class VolumeController : IController
         else if (WasPruned(state, draft, volume))
             draft.Delete(volume);
         else if (node is not null)
-            Reconcile(draft, volume, node);
+            ApplyReport(draft, volume, node);
         // On a removed node, copies with data that a task needs stay, so that the task waits instead of starting empty.
         else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
             draft.Delete(volume);
@@ -125,7 +125,7 @@ public sealed class VolumeController : IController
     }
 
     /// <summary>Applies the node's report: the result of a pending removal, or else the label and host name.</summary>
-    private static void Reconcile(VolumeDraft draft, Volume volume, Node node)
+    private static void ApplyReport(VolumeDraft draft, Volume volume, Node node)
     {
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
@@ -154,7 +154,7 @@ public sealed class VolumeController : IController
             || other.Slots.Intersect(removed.Slots).Any());
 
     /// <summary>A host gets a new node id when it joins again or restores a backup, and keeps its volumes.</summary>
-    private static Node? Rejoined(StateSnapshot state, VolumeDraft draft, Volume volume) =>
+    private static Node? FindRejoinedNode(StateSnapshot state, VolumeDraft draft, Volume volume) =>
         state.Nodes.Values.FirstOrDefault(node => node.IsReady && node.Description.Hostname == volume.Hostname
             && node.Description.Volumes?.Find(volume.EngineName)?.Id == volume.Id
             && !draft.CopiesOf(volume.Name).Any(copy => copy.NodeId == node.Id

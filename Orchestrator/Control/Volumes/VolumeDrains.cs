@@ -14,7 +14,7 @@ internal static class VolumeDrains
     /// A task whose data is on this node may be placed there despite the node's availability or a full disk.
     /// Otherwise a backup or a failed move would leave it stopped.
     /// </summary>
-    public static bool MayReturn(StateSnapshot state, Node node, ServiceTask task) =>
+    public static bool MayPlaceOn(StateSnapshot state, Node node, ServiceTask task) =>
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
             || (node.Spec.Availability != Availability.Drain && ReplacesTaskStoppedForVolume(state, node, task)));
 
@@ -25,7 +25,7 @@ internal static class VolumeDrains
 
     private static bool ReplacesTaskStoppedForVolume(StateSnapshot state, Node node, ServiceTask task) =>
         task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
-        && VolumeHolds.HasStopped(old);
+        && VolumeHolds.EvictedByHold(old);
 
     /// <summary>A service with <c>--volume-failover</c> keeps a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>

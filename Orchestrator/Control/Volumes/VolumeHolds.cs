@@ -48,7 +48,7 @@ public static class VolumeHolds
     }
 
     /// <summary>Reserves the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
-    internal static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
+    internal static void Hold(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
     {
         foreach (var copy in copies)
             draft.Put(copy with { Hold = hold with { StopsTasks = false } });
@@ -70,17 +70,17 @@ public static class VolumeHolds
     }
 
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
-    public static bool Interrupts(StateSnapshot state, ServiceTask task) => HasStopped(task)
+    public static bool Interrupts(StateSnapshot state, ServiceTask task) => EvictedByHold(task)
         || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
         || (task is { Status.State: < TaskState.Running, Restart: { } restart }
-            && state.Task(restart.Replaces) is { } old && HasStopped(old));
+            && state.Task(restart.Replaces) is { } old && EvictedByHold(old));
 
     /// <summary>The copy's node is ready, and has reported every user of the copy as ended or suspended.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
         copy.Hold is { StopsTasks: true, IsBroken: false }
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
 
-    public static bool HasStopped(ServiceTask task) =>
+    public static bool EvictedByHold(ServiceTask task) =>
         task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeSwitch;
 
     /// <summary>

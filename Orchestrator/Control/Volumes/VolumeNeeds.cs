@@ -45,7 +45,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         if (VolumeHolds.ReasonOf(copy) is { } hold)
             return $"{hold}: wait until that has finished, or cancel it";
         if (copy is { IsStale: true, IsIncomplete: false })
-            return RefusalForInactive(copy.Name, isUnknown: false);
+            return RefusalForInactive(copy.Name, isUntracked: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
             ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
         return user is null ? null : $"volume {copy.DisplayName} is in use by {user}: remove the service first; or, to "
@@ -57,17 +57,17 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     public string? RefusalFor(Node node, string engineName)
     {
         if (PendingReports.IsAwaited(node))
-            return PendingReports.TextOf(node);
+            return PendingReports.WaitMessage(node);
         var row = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
         if (row is { IsActive: true } or { Hold: not null })
             return RefusalFor(row);
         var found = node.Description.Volumes?.Find(engineName);
         var name = row?.Name ?? found?.CopyOf ?? engineName;
-        var isUnknown = row is null
+        var isUntracked = row is null
             ? found is { Id.Length: > 0 } or { Identity: not null }
             : VolumeReference.To(row).HasBecomeCurrent(found);
         if (state.Volumes.StartingWith($"{name}/").Any())
-            return RefusalForInactive(name, isUnknown);
+            return RefusalForInactive(name, isUntracked);
         return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: "
                 + "remove the service first"
@@ -75,10 +75,10 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     }
 
     /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
-    /// <param name="isUnknown">the copy may be newer than the state knows, as after a cluster restore</param>
-    private string? RefusalForInactive(string name, bool isUnknown)
+    /// <param name="isUntracked">the copy may be newer than the state knows, as after a cluster restore</param>
+    private string? RefusalForInactive(string name, bool isUntracked)
     {
-        var mayBeNewest = isUnknown
+        var mayBeNewest = isUntracked
             || state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive && IsUnavailable(row.Value));
         return mayBeNewest && ByName[name].FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}, and this copy may "

@@ -23,7 +23,7 @@ public static class VolumeProgress
         foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
             if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
                 draft.Put(held with { Hold = hold with { IsBroken = true } });
-        return draft.Changes.Concat(PlacementRecords.After(state, reported, now));
+        return draft.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now));
     }
 
     /// <param name="neverCreated">collects the tasks that have ended without creating their volume</param>

@@ -115,7 +115,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private void RecordCurrent(Volume copy)
     {
         var peers = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
-        var isTableNewer = peers.Any(row => row.Generation >= copy.Generation || Removes(row, copy));
+        var isTableNewer = peers.Any(row => row.Generation >= copy.Generation || IsRemovalOf(row, copy));
         if (isTableNewer || (!Array.Exists(peers, row => row.IsActive) && WasResetAfter(copy)))
             return;
         var existing = Array.Find(peers, row => row.Key == copy.Key);
@@ -131,7 +131,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     }
 
     /// <summary>A removal in a restored state may be that of an older volume with the same name.</summary>
-    private bool Removes(Volume row, Volume copy) =>
+    private bool IsRemovalOf(Volume row, Volume copy) =>
         row.Removal.Length > 0 && (row.Id == copy.Id || state.Format < Formats.Version05);
 
     /// <summary>

@@ -18,9 +18,9 @@ internal static class VolumeSwitch
             IsStale = true, IsIncomplete = true, IsLabelled = true, Hold = hold with { StopsTasks = false },
         };
         var inventory = node.Description.Volumes ?? new VolumeInventory();
-        var isFree = inventory.Covers(name) && inventory.Find(name) is null
+        var isNameFree = inventory.Covers(name) && inventory.Find(name) is null
             && !draft.CopiesOf(name).Any(other => other.NodeId == node.Id && other.EngineName == name);
-        return draft.Put(isFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
+        return draft.Put(isNameFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
     }
 
     /// <summary>

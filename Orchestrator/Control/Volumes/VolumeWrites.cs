@@ -44,9 +44,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                     + "remove volumes: it needs this version of swarmnet");
         // Tombstones extend the removal to copies that are unknown after a cluster restore. None are added while a
         // service needs the name, because the restored state may know only its stale copies.
-        var isWholeName = node is null && !onlyStale && incomplete is null
+        var addsTombstones = node is null && !onlyStale && incomplete is null
             && !needs.ServicesOf(copies[0] with { IsStale = false, IsPerNode = false, Removal = "" }).Any();
-        var conditions = isWholeName ? Tombstones.Add(state, _draft, name, requestId, now) : [];
+        var conditions = addsTombstones ? Tombstones.Add(state, _draft, name, requestId, now) : [];
         return [.. conditions, .. _draft.Changes];
     }
 

@@ -17,7 +17,7 @@ public sealed class WriterGate
     private readonly StateSnapshot _state;
     private readonly ILookup<TaskSlot, ServiceTask> _liveBySlot;
     private readonly ILookup<string, ServiceTask> _removedBySource;
-    private readonly HashSet<string> _sharedSources;
+    private readonly HashSet<string> _sourcesInUse;
 
     /// <param name="tasks">all tasks of one service</param>
     public WriterGate(StateSnapshot state, ImmutableArray<ServiceTask> tasks)
@@ -31,7 +31,7 @@ public sealed class WriterGate
             .Concat(tasks.Take(1).SelectMany(task => TasksOfExclusiveOneOffs(state, task.ServiceId)))
             .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
-        _sharedSources = _removedBySource.Count == 0
+        _sourcesInUse = _removedBySource.Count == 0
             ? []
             : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
     }
@@ -63,7 +63,7 @@ public sealed class WriterGate
             from writers in _removedBySource
             where MountSources.Overlap(source, writers.Key)
             from old in writers
-            where Conflicts(task, old, _sharedSources.Contains(source) || _sharedSources.Contains(writers.Key))
+            where Conflicts(task, old, _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
             select old)
         .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayStillRun(_state, old));
 

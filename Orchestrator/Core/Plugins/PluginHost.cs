@@ -51,7 +51,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
 
     /// <summary>Sets the plugins from a manager's Raft state, which take precedence over the assigned ones.</summary>
     /// <param name="plugins">null when the node stops being a manager</param>
-    public void Replicate(ImmutableArray<PluginRecord>? plugins)
+    public void SetFromRaftState(ImmutableArray<PluginRecord>? plugins)
     {
         lock (_lock)
         {

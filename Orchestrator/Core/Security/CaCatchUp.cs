@@ -45,12 +45,12 @@ public static class CaCatchUp
     public static NodeIdentity? Apply(NodeIdentity identity, CatchUpResponse response)
     {
         var trusted = identity.RootPems;
-        var proven = trusted.ToList();
+        var verified = trusted.ToList();
         // A succession is a new CA certificate, signed by the previous CA.
         foreach (var succession in response.Successions.TakeLast(CaRotations.KeptSuccessions))
-            if (proven.Exists(ca => CertificateAuthority.HasSigned(ca, succession)))
-                proven.Add(succession.CaCertificate);
-        if (!response.Roots.All(proven.Contains))
+            if (verified.Exists(ca => CertificateAuthority.HasSigned(ca, succession)))
+                verified.Add(succession.CaCertificate);
+        if (!response.Roots.All(verified.Contains))
             throw new InvalidDataException("its CA is not a successor of the CA that this node trusts");
         if (response.Certificate.Length == 0)
             return response.Roots.All(trusted.Contains)

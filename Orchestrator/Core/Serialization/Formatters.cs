@@ -253,22 +253,22 @@ internal readonly struct StringMapFormatter<T, TFormatter> : IMessagePackFormatt
 /// <summary>The default for a missing required member: a record deserialized from an empty array.</summary>
 public static class EmptyRecord
 {
-    private static readonly byte[] NoSlots = [0x90];
+    private static readonly byte[] EmptyArray = [0x90];
 
     public static T Of<T, TFormatter>(MessagePackSerializerOptions options)
         where TFormatter : struct, IMessagePackFormatter<T>
     {
-        var reader = new MessagePackReader(NoSlots);
+        var reader = new MessagePackReader(EmptyArray);
         return default(TFormatter).Deserialize(ref reader, options);
     }
 }
 
 internal static class UnionTag
 {
-    /// <param name="slots">the length of the array that the reader has entered</param>
-    public static long Read(ref MessagePackReader reader, int slots, string union) => slots >= 2
+    /// <param name="length">the length of the array that the reader has entered</param>
+    public static long Read(ref MessagePackReader reader, int length, string union) => length >= 2
         ? reader.ReadInt64()
-        : throw new InvalidDataException($"{union} is written as [tag, value], but there are {slots} values");
+        : throw new InvalidDataException($"{union} is written as [tag, value], but there are {length} values");
 
     public static InvalidDataException Unknown(long tag, string union) =>
         new($"{union} has no member with tag {tag}: the data may have been written by a newer version");

@@ -29,7 +29,7 @@ public sealed class ContainerVariables
     public const string SecretProgram = "the name of the program must not contain a secret, which errors would show";
 
     private readonly OrderedDictionary<string, Value> _values = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _stored = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _fromSources = new(StringComparer.Ordinal);
     private readonly bool _expands;
     private int _total;
 
@@ -44,13 +44,13 @@ public sealed class ContainerVariables
                 throw new VariableException(
                     $"{subject}: it contains a NUL byte or is not UTF-8: convert it to UTF-8, or mount it as a file");
             Set(source.Name, new Value(Encoding.UTF8.GetString(source.Data.Span), source.IsSecret), subject);
-            _stored.Add(source.Name);
+            _fromSources.Add(source.Name);
         }
         foreach (var parts in env.Select(entry => entry.Split('=', 2)))
         {
             var subject = $"variable {parts[0]}";
             Set(parts[0], parts is [_, var text] ? Expand(text, subject) : default, subject);
-            _stored.Remove(parts[0]);
+            _fromSources.Remove(parts[0]);
         }
     }
 
@@ -59,11 +59,11 @@ public sealed class ContainerVariables
     public ContainerSpec ApplyTo(ContainerSpec container, IEnumerable<ImmutableArray<string>> probes)
     {
         var (command, args) = (Expand(container.Command, "the command"), Expand(container.Args, "the arguments"));
-        RequirePublicProgram(container.Command is [""] ? args : command);
+        RejectSecretProgram(container.Command is [""] ? args : command);
         var hidden = new HiddenValues
         {
             Variables =
-                [.. _values.Where(pair => pair.Value.IsSecret || _stored.Contains(pair.Key)).Select(pair => pair.Key)],
+                [.. _values.Where(pair => pair.Value.IsSecret || _fromSources.Contains(pair.Key)).Select(pair => pair.Key)],
             Command = SecretsIn(command),
             Args = SecretsIn(args),
             InProbes = probes.Select(ExpandProbe).ToList().Exists(probe => probe.Any(arg => arg.IsSecret)),
@@ -82,11 +82,11 @@ public sealed class ContainerVariables
     private ImmutableArray<Value> ExpandProbe(ImmutableArray<string> argv)
     {
         var expanded = Expand(argv, "a probe");
-        RequirePublicProgram(expanded);
+        RejectSecretProgram(expanded);
         return expanded;
     }
 
-    private static void RequirePublicProgram(ImmutableArray<Value> argv)
+    private static void RejectSecretProgram(ImmutableArray<Value> argv)
     {
         if (argv is [{ IsSecret: true }, ..])
             throw new VariableException(SecretProgram);

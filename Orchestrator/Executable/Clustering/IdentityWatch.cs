@@ -12,29 +12,29 @@ internal sealed class IdentityWatch(TimeProvider time)
     private static readonly Backoff Interval = new(TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1), Jitter: 0);
 
     private RunningManager? _verified;
-    private Validity? _renewed;
-    private (int Count, long At) _probes;
+    private Validity? _reportedValidity;
+    private (int Count, long At) _retries;
 
     /// <summary>True once for each certificate, since its renewal may fail.</summary>
     public bool HasInvalidCertificate(RunningNode node)
     {
         var validity = node.Identity.Current.Validity;
-        if (node.Manager is null || validity.Contains(time.GetUtcNow()) || validity == _renewed)
+        if (node.Manager is null || validity.Contains(time.GetUtcNow()) || validity == _reportedValidity)
             return false;
-        _renewed = validity;
+        _reportedValidity = validity;
         return true;
     }
 
     public async Task<bool> IsCloneAsync(RunningNode node, CancellationToken ct)
     {
         if (node.Manager is not { } manager || manager == _verified
-            || (_probes.Count > 0 && time.GetElapsedTime(_probes.At) < Interval.Delay(_probes.Count, 0)))
+            || (_retries.Count > 0 && time.GetElapsedTime(_retries.At) < Interval.Delay(_retries.Count, 0)))
             return false;
         // Null is inconclusive: no host with this identity responds at the address yet. Retry with backoff.
-        var hasOriginal = await AdvertisedAddress.HasOriginalAsync(manager.Address, node.Identity, time, ct);
-        _probes = hasOriginal is null ? (_probes.Count + 1, time.GetTimestamp()) : default;
-        if (hasOriginal is not null)
+        var isClone = await AdvertisedAddress.HasOriginalAsync(manager.Address, node.Identity, time, ct);
+        _retries = isClone is null ? (_retries.Count + 1, time.GetTimestamp()) : default;
+        if (isClone is not null)
             _verified = manager;
-        return hasOriginal == true;
+        return isClone == true;
     }
 }

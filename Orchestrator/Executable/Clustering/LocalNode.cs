@@ -135,7 +135,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task UnlockAsync(byte[] key, CancellationToken ct)
     {
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         if (_locked is null)
             throw ApiException.Conflict("swarm is not locked");
         if (!_context.Seal.TryUnlock(key))
@@ -146,7 +146,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task ApplyUnlockKeyAsync(CancellationToken ct)
     {
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         if (_membership?.Manager?.Replica.Store is not { Current.Cluster: not null } store)
             return;
         try
@@ -164,7 +164,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         if (command.ForceNewCluster)
             return await ForceNewClusterAsync(command);
         NodeRefusals.RequireNotMember(Status);
@@ -176,7 +176,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             using var bootstrap = ClusterBootstrap.Create(command.Spec, _context);
             _context.Seal.ApplyKey(() => bootstrap.UnlockKey);
             var first = new FirstManager(bootstrap.Identity, addresses, runtime, dataAddress);
-            var state = await StartFirstAsync(
+            var state = await StartFirstManagerAsync(
                 first, address => bootstrap.FirstTransaction(command, address, runtime, _context), undo, ct);
             LogCreated(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
@@ -189,7 +189,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         if (_membership is { } member)
         {
             await RejoinAsync(member, command, ct);
@@ -223,7 +223,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task JoinUnattendedAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         // Check the file, not the status: a member that failed to restart is inactive, and a join would erase its log.
         if (_stateFile.IsNewHost)
             await JoinUnderLockAsync(command, managers, ct);
@@ -281,7 +281,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <remarks>Runs to completion even if the client disconnects, so that a node never leaves partially.</remarks>
     public async Task LeaveAsync(bool force, CancellationToken aborted)
     {
-        using var scope = await EnterAsync(aborted);
+        using var scope = await LockAsync(aborted);
         var ct = _shutdown.Token;
         if (_locked is { } locked)
         {
@@ -309,7 +309,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         NodeRefusals.RequireNotMember(Status);
         var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
@@ -319,7 +319,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             _context.Seal.ApplyKey(() => restore.UnlockKey);
             restore.CreateLog(_paths.Log, addresses.Advertise, _context);
             var first = new FirstManager(restore.Identity, addresses, runtime);
-            var state = await StartFirstAsync(
+            var state = await StartFirstManagerAsync(
                 first, address => restore.FirstTransaction(address, runtime, _context), undo, ct);
             LogRestored(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
@@ -344,7 +344,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task<HostFacts> CollectFactsAsync(CancellationToken ct) =>
         await _facts.ReadAsync(_membership, ct) with
         {
-            Discovery = DiagnoseDiscovery is { } examine ? await examine(ct) : null, Node = Status,
+            Discovery = DiagnoseDiscovery is { } diagnose ? await diagnose(ct) : null, Node = Status,
         };
 
     /// <summary>Stops this manager, rewrites its Raft log and restarts it. Cannot be cancelled.</summary>
@@ -427,7 +427,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
     {
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         if (_locked is not { } state)
             return true;
         using var network = RunningNode.NetworkOf(state, _context);
@@ -450,7 +450,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Stops the tasks first, because nothing would stop them after the membership ends.</summary>
     private async Task<bool> TryLeaveAsync(RunningNode removed, CancellationToken ct)
     {
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         if (_membership != removed)
             return true;
         if (!await _leaving.TryStopTasksAsync(removed, ct))
@@ -471,7 +471,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         // A clone is a second host with this manager's identity. Commands must not wait seconds for the probe.
         var clone = _membership is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
-        using var scope = await EnterAsync(ct);
+        using var scope = await LockAsync(ct);
         if (_membership is not { } current)
             return true;
         if (current == clone)
@@ -528,7 +528,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     /// <summary>Starts the only manager of a cluster that is new or restored.</summary>
     /// <param name="transaction">builds the next log entry from the advertised address</param>
-    private async Task<StoredNode> StartFirstAsync(
+    private async Task<StoredNode> StartFirstManagerAsync(
         FirstManager first, Func<string, Transaction> transaction, List<IAsyncDisposable> undo, CancellationToken ct)
     {
         _identities.Save(first.Identity);
@@ -601,7 +601,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private async Task<LockScope> EnterAsync(CancellationToken ct)
+    private async Task<LockScope> LockAsync(CancellationToken ct)
     {
         await _commandLock.WaitAsync(ct);
         return new LockScope(_commandLock);

@@ -24,7 +24,7 @@ internal static partial class ManagerCertificate
     {
         var old = identity.Current;
         var log = context.Paths.Log;
-        if (!node.Manager || old.Validity.Contains(context.Now) || !RaftStorage.HasPodContainer(log))
+        if (!node.Manager || old.Validity.Contains(context.Now) || !RaftStorage.HasMemberState(log))
             return false;
         var logger = context.Logging.For("NodeMembership.ManagerCertificate");
         var store = new StateStore();

@@ -93,7 +93,7 @@ internal sealed partial class RoleLoop(
             return (copy, null);
         }
         var log = context.Paths.Log;
-        if (!RaftStorage.HasPodContainer(log))
+        if (!RaftStorage.HasMemberState(log))
         {
             LogMissing(logger, log);
             return (state, null);

@@ -14,13 +14,13 @@ internal static class FormatMigration
     public static Transaction To(int target, StateSnapshot state, NetworkId network, DateTimeOffset now)
     {
         var (cluster, changes) = (state.Cluster!, new List<Change>());
-        if (Reaches(Formats.Networks))
+        if (Introduces(Formats.Networks))
         {
             var ingress = IngressNetwork.New(state, cluster, network, now);
             cluster = ingress.Cluster;
             changes.Add(Change.Create(ingress.Network));
         }
-        if (Reaches(Formats.Volumes))
+        if (Introduces(Formats.Volumes))
         {
             // Earlier versions rescheduled a lost node's tasks without their volumes, and users may rely on that.
             var labels = cluster.Spec.Labels.SetItem(ServiceOptions.VolumeFailover.Label, "true")
@@ -29,10 +29,10 @@ internal static class FormatMigration
             changes.AddRange(VolumeAdoption.Of(state, now));
         }
         // Existing services keep running without the privileged, devices and pid keys, which 0.1 and 0.2 ignored.
-        if (Reaches(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } until)
+        if (Introduces(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } until)
             cluster = cluster with { HostAccessIgnoredUntil = until };
         // Version 0.3 also requested the OIDC scope offline_access. The field that keeps this needs Version05.
-        if (Reaches(Formats.DataSafety) && target >= Formats.Version05)
+        if (Introduces(Formats.DataSafety) && target >= Formats.Version05)
             changes.AddRange(
                 from provider in state.All(StoredKinds.IdentityProviders).Values
                 where !provider.Scopes.IsEmpty
@@ -41,6 +41,6 @@ internal static class FormatMigration
             changes.Insert(0, Change.Update(cluster));
         return new Transaction { Format = target, Changes = [.. changes] };
 
-        bool Reaches(int format) => state.Format < format && target >= format;
+        bool Introduces(int format) => state.Format < format && target >= format;
     }
 }

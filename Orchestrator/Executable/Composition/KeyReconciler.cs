@@ -7,8 +7,8 @@ namespace Orchestrator.Executable.Composition;
 
 /// <summary>On every manager: applies changes of the cluster's unlock key and CA to this host's disk.</summary>
 /// <remarks>Create it before the Raft loop runs, while the store holds only the snapshot.</remarks>
-/// <param name="seal">Swarm's autolock on this host: it encrypts the log key, which encrypts the Raft log</param>
-internal sealed partial class KeyReconciler(StateStore store, RaftNode node, DiskSeal seal, ILogger logger)
+/// <param name="autolock">Swarm's autolock on this host: it encrypts the log key, which encrypts the Raft log</param>
+internal sealed partial class KeyReconciler(StateStore store, RaftNode node, DiskSeal autolock, ILogger logger)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
 
@@ -31,17 +31,17 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             return true;
         try
         {
-            if (!seal.HasApplied(cluster.UnlockKey))
+            if (!autolock.HasApplied(cluster.UnlockKey))
             {
                 // A manager that replays its log passes through keys that were replaced since.
                 await node.ReadBarrierAsync(ct);
-                seal.ApplyKey(() => store.Current.Cluster!.UnlockKey);
+                autolock.ApplyKey(() => store.Current.Cluster!.UnlockKey);
                 LogApplied(logger, store.Current.Cluster!.Spec.AutoLock ? "on" : "off");
             }
-            if (seal.NeedsNewLogKey)
+            if (autolock.NeedsNewLogKey)
             {
                 await ReplaceLogKeyAsync(ct);
-                seal.LogKeyReplaced();
+                autolock.LogKeyReplaced();
                 LogSealed(logger);
             }
             var roots = CaRotations.RootsOf(cluster);

@@ -106,7 +106,7 @@ internal sealed class LeaderLoops
             new AutoscaleController
             {
                 Quota = QuotaHeadroom.MaxReplicas, Query = queries.Read,
-                Floor = forecasts.Floor, ForecastText = forecasts.Describe,
+                ForecastMinimum = forecasts.Floor, ForecastText = forecasts.Describe,
             },
         ];
         foreach (var controller in controllers)

@@ -29,14 +29,14 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     private readonly LoopGroup _raftLoops;
     private readonly LoopGroup _managerLoops;
     private readonly GroupJoiner _joiner;
-    private readonly Action _removed;
+    private readonly Action _onRemoved;
     private volatile LeaderLoops? _leaderLoops;
 
     private ManagerReplica(
         StateStore store, string address, ManagerOptions options, LiveIdentity identity, HostContext context)
     {
         Store = store;
-        _removed = options.Removed;
+        _onRemoved = options.Removed;
         _context = context;
         _logger = context.Logging.For("Roles.ManagerReplica");
         _raftLoops = new LoopGroup(context, _logger);
@@ -192,7 +192,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         if (await _joiner.RunUntilRemovedAsync(ct))
         {
             WasRemoved = true;
-            _removed();
+            _onRemoved();
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }

@@ -83,7 +83,7 @@ internal sealed class RunningNode : IAsyncDisposable
     {
         var network = NetworkOf(node.State, context);
         var runtime = RuntimeFactory.Create(node.State.Runtime, new ClusterId(node.State.ClusterId), context, network);
-        RunningNode? membership = null; // the agent's callbacks capture it before it can be created
+        RunningNode? running = null; // the agent's callbacks capture it before it can be created
         var options = new AgentOptions
         {
             DataDirectory = DataPaths.Create(context.Paths.Agent),
@@ -104,7 +104,7 @@ internal sealed class RunningNode : IAsyncDisposable
             AttachSocket = Path.Combine(context.Paths.Networks, HelperOptions.AttachSocketFile),
             NodeRemoved = events.Removed,
             Seal = context.Seal,
-            MayTrust = roots => membership?.Manager?.Replica.Keys.HasStored(roots) ?? true,
+            MayTrust = roots => running?.Manager?.Replica.Keys.HasStored(roots) ?? true,
             SaveIdentity = events.SaveIdentity,
             IdentityChanged = events.IdentityChanged,
         };
@@ -117,18 +117,18 @@ internal sealed class RunningNode : IAsyncDisposable
             Audit = context.Audit,
             PluginHost = context.PluginHost,
             Traffic = traffic,
-            ConnectLocally = id => membership?.Manager?.TryConnectLocally(id, node.Identity.Current.NodeId),
+            ConnectLocally = id => running?.Manager?.TryConnectLocally(id, node.Identity.Current.NodeId),
             AccessLog = new AccessLogReader(paths.AccessLogDirectory, context.Time),
             Sockets = runtime is DockerRuntime ? RuntimeFactory.SocketsOf(context) : null,
         });
-        membership = new RunningNode(node, context, network, runtime, agent) { Traffic = traffic };
-        membership._loops.Start("networks", network.RunAsync);
-        membership._loops.Start("agent", async ct =>
+        running = new RunningNode(node, context, network, runtime, agent) { Traffic = traffic };
+        running._loops.Start("networks", network.RunAsync);
+        running._loops.Start("agent", async ct =>
         {
             await network.WaitForKeyAsync(ct);
             await agent.RunAsync(ct);
         });
-        return membership;
+        return running;
     }
 
     /// <summary>Creates this host's side of the cluster networks.</summary>

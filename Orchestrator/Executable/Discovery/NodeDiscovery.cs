@@ -73,7 +73,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
     {
         var time = _context.Time;
         var connected = time.GetTimestamp();
-        for (var reportedLeaving = false; ; await Task.Delay(SearchRetry.Period, time, ct))
+        for (var reportedLeaving = false; ; await Task.Delay(SearchRetry.PollInterval, time, ct))
         {
             if (_node.Current is { } current)
             {

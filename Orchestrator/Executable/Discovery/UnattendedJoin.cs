@@ -32,7 +32,7 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
     private async Task<string?> SearchAsync(JoinToken token, CancellationToken ct)
     {
         using var joinLock = new SemaphoreSlim(1);
-        var (isAdmitted, failure) = (false, (SearchFailure?)null);
+        var (hasCertificate, failure) = (false, (SearchFailure?)null);
         return await search.RunAsync(AttemptAsync, ct);
 
         async Task<SearchFailure?> AttemptAsync(string address, CancellationToken attemptToken)
@@ -50,13 +50,13 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
             try
             {
                 // Once a manager has issued a certificate, that join's outcome is final: another would add a new node.
-                if (isAdmitted)
+                if (hasCertificate)
                     return failure;
                 var command = new JoinCommand { JoinToken = token.Reveal(), RemoteAddresses = [address] };
                 await node.JoinUnattendedAsync(command, identity =>
                 {
-                    isAdmitted = true;
-                    return AdvertisedAsync(address, identity, attemptToken);
+                    hasCertificate = true;
+                    return LeaderAddressAsync(address, identity, attemptToken);
                 }, attemptToken);
                 return failure = null;
             }
@@ -72,7 +72,7 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
     }
 
     /// <returns>empty on failure: the node then searches again, as a member</returns>
-    private async Task<ImmutableArray<string>> AdvertisedAsync(
+    private async Task<ImmutableArray<string>> LeaderAddressAsync(
         string address, LiveIdentity identity, CancellationToken ct)
     {
         try

@@ -90,7 +90,7 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
             Status = new NodeStatus { Since = context.Now },
             ManagerAddress = managerAddress,
         });
-        var backups = BackupScheduler.AfterRestore(state, context.Now, context.Ids.Next());
+        var backups = BackupScheduler.AfterClusterRestore(state, context.Now, context.Ids.Next());
         return first with { Changes = [.. first.Changes, .. backups] };
     }
 

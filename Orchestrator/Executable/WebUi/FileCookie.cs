@@ -19,17 +19,17 @@ internal static class FileCookie
     private const string UserPrefix = "until-";
 
     public static void Set(HttpContext http, WebUiToken token, string basePath) =>
-        Set(http, token.Id, KeyOf(token), token.ExpiresAt, basePath);
+        Set(http, token.Id, SignatureOf(token), token.ExpiresAt, basePath);
 
     /// <summary>For a signed-in user. It cannot be revoked, which is safe: everyone gets the same files.</summary>
     public static void Set(HttpContext http, AccessSettings settings, DateTimeOffset expiresAt, string basePath)
     {
         var id = string.Create(CultureInfo.InvariantCulture, $"{UserPrefix}{expiresAt.ToUnixTimeSeconds()}");
-        Set(http, id, KeyOf(settings, id), expiresAt, basePath);
+        Set(http, id, SignatureOf(settings, id), expiresAt, basePath);
     }
 
     public static bool IsValid(HttpContext http, ApiContext api) =>
-        http.Request.Cookies[Name]?.Split('.') is [var id, var key] && ExpectedKey(api, id) is { } expected
+        http.Request.Cookies[Name]?.Split('.') is [var id, var key] && ExpectedSignature(api, id) is { } expected
         && CryptographicOperations.FixedTimeEquals(Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(expected));
 
     private static void Set(HttpContext http, string id, string key, DateTimeOffset expiresAt, string basePath) =>
@@ -42,19 +42,19 @@ internal static class FileCookie
             Path = basePath,
         });
 
-    private static string? ExpectedKey(ApiContext api, string id)
+    private static string? ExpectedSignature(ApiContext api, string id)
     {
         if (!id.StartsWith(UserPrefix, StringComparison.Ordinal))
-            return WebUiTokens.Find(api, id) is { } token ? KeyOf(token) : null;
+            return WebUiTokens.Find(api, id) is { } token ? SignatureOf(token) : null;
         return long.TryParse(id.AsSpan(UserPrefix.Length), CultureInfo.InvariantCulture, out var expiry)
             && expiry > api.Time.GetUtcNow().ToUnixTimeSeconds() && api.Manager?.Store.Current.Access is { } settings
-            ? KeyOf(settings, id)
+            ? SignatureOf(settings, id)
             : null;
     }
 
-    private static string KeyOf(WebUiToken token) =>
+    private static string SignatureOf(WebUiToken token) =>
         Convert.ToHexStringLower(SHA256.HashData([.. "files"u8, .. token.Digest.Span]));
 
-    private static string KeyOf(AccessSettings settings, string id) => Convert.ToHexStringLower(
+    private static string SignatureOf(AccessSettings settings, string id) => Convert.ToHexStringLower(
         HMACSHA256.HashData(settings.SigningKey.Span, Encoding.ASCII.GetBytes($"web UI files {id}")));
 }

@@ -23,7 +23,7 @@ internal sealed partial class GroupJoiner(
     private readonly string _address = address.ToString();
     private readonly MembershipChanges _changes = new(node);
     private readonly Randomness _random = new();
-    private string _problem = "";
+    private string _lastError = "";
 
     private enum WaitResult
     {
@@ -55,10 +55,10 @@ internal sealed partial class GroupJoiner(
         {
             if (await WaitAsync(status => !IsJoined(status), Timeout.InfiniteTimeSpan, ct) == WaitResult.NodeStopped)
                 return false;
-            if (await RecoversAsync(ct))
+            if (await FindsLeaderAsync(ct))
                 continue;
             var leader = node.Status.LeaderMember;
-            if (node.Status.IsRemoved || await IsRemovedByLeaderAsync(leader, ct))
+            if (node.Status.IsRemoved || await RejoinShowsRemovalAsync(leader, ct))
             {
                 LogRemoved(node.Status.Self);
                 return true;
@@ -74,7 +74,7 @@ internal sealed partial class GroupJoiner(
     }
 
     /// <summary>Whether a member that has the right address but no leader gets one within an election.</summary>
-    private async Task<bool> RecoversAsync(CancellationToken ct) =>
+    private async Task<bool> FindsLeaderAsync(CancellationToken ct) =>
         IsRegistered(node.Status)
         && await WaitAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == WaitResult.Met
         && IsJoined(node.Status);
@@ -94,7 +94,7 @@ internal sealed partial class GroupJoiner(
         status.LeaderMember is { } current && current != leader;
 
     /// <summary>A leader change cancels the request, which may be waiting for addresses that no longer exist.</summary>
-    private async Task<bool> IsRemovedByLeaderAsync(Member? leader, CancellationToken ct)
+    private async Task<bool> RejoinShowsRemovalAsync(Member? leader, CancellationToken ct)
     {
         using var outdated = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var watching = WatchAsync();
@@ -125,7 +125,7 @@ internal sealed partial class GroupJoiner(
         try
         {
             await RequestJoinAsync(node.Status, ct);
-            _problem = "";
+            _lastError = "";
             return false;
         }
         catch (GroupException e) when (e.Failure == GroupFailure.Removed)
@@ -134,9 +134,9 @@ internal sealed partial class GroupJoiner(
         }
         catch (Exception e) when (e is GroupException or MembershipException or ProposalException)
         {
-            if (e.Message != _problem)
+            if (e.Message != _lastError)
                 LogNotIn(e.Message);
-            _problem = e.Message;
+            _lastError = e.Message;
             return false;
         }
     }

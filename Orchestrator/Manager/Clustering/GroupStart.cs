@@ -16,7 +16,7 @@ internal static class GroupStart
     public static async Task<NewMember?> PrepareAsync(
         string directory, GroupClient client, IEnumerable<string> managers, IdSource ids, CancellationToken ct)
     {
-        if (RaftStorage.HasPodContainer(directory))
+        if (RaftStorage.HasMemberState(directory))
             return null;
         var group = await client.RequestGroupAsync(managers, ct);
         return new NewMember(

@@ -9,7 +9,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10), Jitter: 0);
 
     private IAsyncEnumerator<StateChange>? _watch;
-    private Task? _changed;
+    private Task? _nextChange;
 
     /// <summary>The delay between a change and its step, for steps that scan a table that changes often.</summary>
     public TimeSpan Debounce { get; init; }
@@ -24,7 +24,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         {
             for (var failures = 0; ;)
             {
-                var format = store.Current.Format;
+                var logFormat = store.Current.Format;
                 var next = NextStep.Retry;
                 try
                 {
@@ -35,7 +35,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
                     LogNotWritten(logger, name, e.Message);
                 }
                 failures = next.IsRetry ? failures + 1 : 0;
-                if (await WaitAsync(next.IsRetry ? new(Retry.Delay(failures, 0)) : next, format, ct))
+                if (await WaitAsync(next.IsRetry ? new(Retry.Delay(failures, 0)) : next, logFormat, ct))
                     await Task.Delay(Debounce, time, ct);
             }
         }
@@ -43,7 +43,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         {
             // An enumerator must not be disposed during MoveNextAsync. This also cancels work that steps started.
             await lifetime.CancelAsync();
-            await (_changed ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await (_nextChange ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -65,7 +65,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
     }
 
     /// <returns>whether a change has ended the wait</returns>
-    private async Task<bool> WaitAsync(NextStep next, int format, CancellationToken ct)
+    private async Task<bool> WaitAsync(NextStep next, int logFormat, CancellationToken ct)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
         List<Task> waits = [.. next.OnEnd ?? []];
@@ -75,18 +75,18 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
             waits.Add(Task.Delay(Timeout.InfiniteTimeSpan, time, timer.Token));
         // Once started, the watch is always read: an unread change would keep its snapshot in memory.
         if (next.OnChange is not null)
-            _changed ??= _watch!.MoveNextAsync().AsTask();
+            _nextChange ??= _watch!.MoveNextAsync().AsTask();
         var hasChanged = false;
         do
         {
-            await Task.WhenAny(_changed is null ? waits : [_changed, .. waits]);
+            await Task.WhenAny(_nextChange is null ? waits : [_nextChange, .. waits]);
             ct.ThrowIfCancellationRequested();
-            if (_changed is not { IsCompleted: true })
+            if (_nextChange is not { IsCompleted: true })
                 break;
-            await _changed;
+            await _nextChange;
             hasChanged = next.OnChange is { } needsStep
-                && (needsStep(_watch!.Current) || store.Current.Format != format);
-            _changed = _watch!.MoveNextAsync().AsTask();
+                && (needsStep(_watch!.Current) || store.Current.Format != logFormat);
+            _nextChange = _watch!.MoveNextAsync().AsTask();
         }
         while (!hasChanged && !waits.Exists(wait => wait.IsCompleted));
         await timer.CancelAsync();

@@ -24,13 +24,13 @@ internal sealed class PluginFollower(PluginHost host, StateStore store, IPropose
                 var state = store.Current;
                 var table = state.All(StoredKinds.Plugins);
                 if (!ReferenceEquals(table, applied))
-                    host.Replicate(state.PluginsOn(NodeRole.Manager));
+                    host.SetFromRaftState(state.PluginsOn(NodeRole.Manager));
                 applied = table;
             }
         }
         finally
         {
-            host.Replicate(null);
+            host.SetFromRaftState(null);
         }
     }
 

@@ -50,7 +50,7 @@ internal static class BackupProblems
 
     private static Problem? OfRepository(UsedRepository repository)
     {
-        if (repository.Last is not { Error: { Length: > 0 } error })
+        if (repository.LastCheck is not { Error: { Length: > 0 } error })
             return null;
         var (policy, volume) = (repository.Policy, repository.Backups[0].Volume);
         var finding = new Finding(Severity.Warn, Check,

@@ -19,22 +19,22 @@ internal sealed class ProblemLoop(
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     private readonly ProblemDebouncer _debouncer = new();
-    private TimeSpan _elapsed;
+    private TimeSpan _lastDuration;
 
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("problems", store, time, logger) { Debounce = Debounce }.RunAsync(StepAsync, ct);
 
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
-        if (_elapsed * PauseFactor > Debounce)
-            await Task.Delay(_elapsed * PauseFactor < Interval ? _elapsed * PauseFactor : Interval, time, ct);
+        if (_lastDuration * PauseFactor > Debounce)
+            await Task.Delay(_lastDuration * PauseFactor < Interval ? _lastDuration * PauseFactor : Interval, time, ct);
         var (state, now, start) = (store.Current, time.GetUtcNow(), time.GetTimestamp());
         if (state.Format < Formats.Version05)
             return new(Interval);
         // A leader that sees no quorum is about to step down.
         var problems = ClusterProblems.Of(state, group.Status, now).RemoveAll(item => item.Kind == ProblemKind.Quorum);
         var (changes, due) = _debouncer.Decide(state, problems, now);
-        _elapsed = time.GetElapsedTime(start);
+        _lastDuration = time.GetElapsedTime(start);
         var transaction = new Transaction { Changes = changes, At = now };
         if (!changes.IsEmpty && !(await proposer.ProposeAsync(transaction, ct)).Accepted)
             return NextStep.Retry;

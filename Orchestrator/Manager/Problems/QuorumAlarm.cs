@@ -20,7 +20,7 @@ internal sealed class QuorumAlarm(
     private readonly HashSet<HookId> _notified = [];
 
     private DateTimeOffset? _lostAt;
-    private ClusterEvent? _opened;
+    private ClusterEvent? _lossEvent;
 
     /// <summary>Read once for each loss of quorum.</summary>
     private StateSnapshot? _state;
@@ -52,19 +52,19 @@ internal sealed class QuorumAlarm(
             return;
         var state = _state ??= await readLog(ct);
         var problem = NodeProblems.OfQuorum(state, status);
-        _opened ??= new ClusterEvent
+        _lossEvent ??= new ClusterEvent
         {
             Cursor = EventCursor.After(state.Index).JustBefore, At = now, Type = ProblemEvents.Type,
             Action = ProblemEvents.Open, Subject = problem.Id,
             Attributes = ProblemDebouncer.AttributesOf(problem with { Node = state.Node(self) }),
         };
         var pending = state.Hooks.Values.Where(hook => !_notified.Contains(hook.Id));
-        _notified.UnionWith(await SendAsync(state, pending, _opened, ct));
+        _notified.UnionWith(await SendAsync(state, pending, _lossEvent, ct));
     }
 
     private async Task ResolveAsync(DateTimeOffset now, CancellationToken ct)
     {
-        if (_opened is not { } opened || _state is not { } state)
+        if (_lossEvent is not { } opened || _state is not { } state)
             return;
         var resolved = opened with
         {
@@ -75,7 +75,7 @@ internal sealed class QuorumAlarm(
         var delivered = await SendAsync(state, sent, resolved, ct);
         _notified.IntersectWith(sent.Select(hook => hook.Id).Except(delivered));
         if (_notified.Count == 0)
-            (_opened, _state) = (null, null);
+            (_lossEvent, _state) = (null, null);
     }
 
     /// <returns>the webhooks that have received the event, or that filter it out</returns>

@@ -42,7 +42,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private static Problem? OfUnplacedGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
-            || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeHolds.HasStopped(task)))
+            || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeHolds.EvictedByHold(task)))
             return null;
         var finding = new Finding(Severity.Warn, Check, $"service {NameOf(service)} runs on no node",
             "no available node meets its requirements", Explain(service));
@@ -62,17 +62,17 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         // A slot is one replica. A job has none to keep ready, so only its crash loops are reported.
         var slots = service.Spec.Mode.IsJob ? [] : desired.GroupBy(task => task.SlotKey).ToList();
         var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
-        var ready = slots.Count(slot => slot.Any(Serves));
-        var stuck = slots.Where(slot => !slot.Any(Serves)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
+        var ready = slots.Count(slot => slot.Any(IsReady));
+        var stuck = slots.Where(slot => !slot.Any(IsReady)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
         var lacksTasks = slots.Count < expected && now - service.Meta.UpdatedAt >= StartLimit
-            && !state.TasksOf(service.Id).Values.Any(VolumeHolds.HasStopped);
+            && !state.TasksOf(service.Id).Values.Any(VolumeHolds.EvictedByHold);
         var isDegraded = ready < expected && (stuck is not null || lacksTasks);
         if (crashLoop is null && !isDegraded)
             return null;
 
         var finding = crashLoop is not null
             ? new Finding(Severity.Warn, Check, $"service {NameOf(service)} is in a crash loop",
-                SanitizedText.Of(crashLoop), RepairOf(service))
+                SanitizedText.Of(crashLoop), DebugHint(service))
             : OfMissingReplicas(service, ready, expected, stuck);
         return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = ready == 0 };
     }
@@ -82,7 +82,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         SanitizedText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
         stuck is null ? Explain(service) : RemedyOf(service, stuck));
 
-    private bool Serves(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsLost(state, task);
+    private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsLost(state, task);
 
     /// <summary>Classifies a task that does not serve: false if it is still starting, or was meant to stop.</summary>
     private bool IsStuck(ServiceTask task)
@@ -109,7 +109,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>A backup, restore or move locks (holds) a volume, and has its own timeouts and problems.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
-        task.Suspension is not null || task.IsIsolated || VolumeHolds.HasStopped(task)
+        task.Suspension is not null || task.IsIsolated || VolumeHolds.EvictedByHold(task)
         || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeHeld(task));
 
     private bool IsAnyVolumeHeld(ServiceTask task) =>
@@ -170,7 +170,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (Restarts.IsFinal(state, task))
             return $"{Explain(service)}; to start it again, run swarmnet service update --force {ArgumentsOf(service)}";
         if (!state.IsUnplaced(task) || _explained++ >= MaxExplained)
-            return RepairOf(service);
+            return DebugHint(service);
         _explainer ??= new Explainer(state, now);
         var refusals = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Refusals;
         // Prefer the refusal of the volume's node: the other nodes merely lack the volume.
@@ -183,7 +183,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private static string Explain(Service service) => $"see swarmnet explain service {ArgumentsOf(service)}";
 
-    private static string RepairOf(Service service) =>
+    private static string DebugHint(Service service) =>
         $"see the task's last output: swarmnet explain service {ArgumentsOf(service)}"
         + (service.PreviousRevision is null
             ? ""

@@ -44,7 +44,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             var role = RoleOf(request.Token, cluster, ca);
             if (request.Hostname.Length > MaxHostnameLength)
                 throw Malformed($"the hostname has more than {MaxHostnameLength} characters");
-            var id = FormerNodeOf(request, role, cluster, ca) ?? IdOf(request);
+            var id = RejoiningNodeId(request, role, cluster, ca) ?? IdOf(request);
             // An earlier request of this host may have been committed although its response was lost.
             var existing = context.Store.Current.Node(id);
             if (role == NodeRole.Manager && existing is null
@@ -128,7 +128,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     }
 
     /// <returns>null if the host becomes a new node</returns>
-    private NodeId? FormerNodeOf(JoinRequest request, NodeRole role, Cluster cluster, CertificateAuthority ca)
+    private NodeId? RejoiningNodeId(JoinRequest request, NodeRole role, Cluster cluster, CertificateAuthority ca)
     {
         Node? former;
         try
@@ -139,7 +139,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         {
             throw Malformed(e.Message);
         }
-        var obstacle = former switch
+        var problem = former switch
         {
             null => "this host is not a node of that cluster",
             { IsReady: true } or { CloneAddress.Length: > 0 } => $"node {former.Id} is connected",
@@ -147,9 +147,9 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
                 "only a worker can rejoin, with the token for workers",
             _ => null,
         };
-        if (obstacle is null)
+        if (problem is null)
             return former!.Id;
-        return request.Former is { IsRequired: true } ? throw Refused(StatusCodes.Status409Conflict, obstacle) : null;
+        return request.Former is { IsRequired: true } ? throw Refused(StatusCodes.Status409Conflict, problem) : null;
     }
 
     /// <summary>Retries of a join get the same id, from any leader, until that node has connected.</summary>

@@ -103,9 +103,9 @@ internal static class AssignmentDiff
     private static bool IsUnsupported(
         ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool lacksTeams, bool lacksPods,
         bool lacksDrivers) =>
-        (lacksTeams && NeedsTeams(task, state.SpecOf(task), restrictions))
+        (lacksTeams && NeedsIsolation(task, state.SpecOf(task), restrictions))
         || (lacksPods && NeedsPods(task, state.SpecOf(task), state))
-        || (lacksDrivers && NeedsDrivers(task, state));
+        || (lacksDrivers && NeedsSecretDrivers(task, state));
 
     /// <summary>False once the task's suspension has begun: it has no connections left to drain.</summary>
     private static bool IsStopPending(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) switch
@@ -157,7 +157,7 @@ internal static class AssignmentDiff
     /// An agent downgraded to 0.2 after the placement would create the container with the default namespace's volumes
     /// and without its security settings. It ends the task instead, and the scheduler places the replacement.
     /// </summary>
-    private static bool NeedsTeams(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
+    private static bool NeedsIsolation(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
         task.Status.State is not (TaskState.Starting or TaskState.Running)
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
@@ -182,7 +182,7 @@ internal static class AssignmentDiff
     /// Version 0.2 would wait forever for the values of driver secrets. A started task ends only if it has
     /// secret variables, whose values that agent would lack for probes.
     /// </summary>
-    private static bool NeedsDrivers(ServiceTask task, StateSnapshot state)
+    private static bool NeedsSecretDrivers(ServiceTask task, StateSnapshot state)
     {
         var template = state.SpecOf(task).Template;
         return DriverSecrets.Of(state, template).Any()

@@ -21,8 +21,8 @@ public sealed class Dispatcher
     private readonly DataPathMonitor _dataPaths;
     private readonly AssignmentPacer _pacer;
     private readonly ILogger _logger;
-    private readonly Signal _broadcast;
-    private readonly Signal _handover;
+    private readonly Signal _routesChanged;
+    private readonly Signal _domainMoving;
     private readonly Lock _publishing = new();
 
     public Dispatcher(DispatchingContext context, ILogger logger)
@@ -30,8 +30,8 @@ public sealed class Dispatcher
         _context = context;
         _logger = logger;
         _pacer = new AssignmentPacer(context.Time);
-        _broadcast = new Signal(context.Time);
-        _handover = new Signal(context.Time);
+        _routesChanged = new Signal(context.Time);
+        _domainMoving = new Signal(context.Time);
         var sessions = new SessionTable(context.Time);
         _shared = new SessionsContext(
             context, sessions, new StatusIntake(context, logger), new NodeWriter(context));
@@ -64,13 +64,13 @@ public sealed class Dispatcher
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var first = RouteTable.Of(_context.Store.Current);
-        _shared.Held.Begin(before: null, first);
+        _shared.DelayedStops.Begin(before: null, first);
         _shared.Table = first;
         Lifetime = stop.Token;
         Task[] loops =
         [
-            WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token), _shared.Held.RunAsync(stop.Token),
-            _shared.Intake.RunAsync(stop.Token), _liveness.RunAsync(stop.Token), ExpireHandoversAsync(stop.Token),
+            WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token), _shared.DelayedStops.RunAsync(stop.Token),
+            _shared.StatusWriter.RunAsync(stop.Token), _liveness.RunAsync(stop.Token), ExpireDomainMovesAsync(stop.Token),
             _dataPaths.RunAsync(stop.Token), _shared.Usage.RunAsync(stop.Token),
             _pacer.RunAsync(_shared.Sessions, stop.Token),
         ];
@@ -150,22 +150,22 @@ public sealed class Dispatcher
         {
             var before = _shared.Table;
             var next = before.After(state ?? before.State, _context.Now);
-            _shared.Held.Begin(before, next);
+            _shared.DelayedStops.Begin(before, next);
             _shared.Table = next;
             if (next.Version != before.Version)
-                _broadcast.Set();
+                _routesChanged.Set();
             if (!next.Handovers.IsEmpty)
-                _handover.Set();
+                _domainMoving.Set();
             return next;
         }
     }
 
     /// <summary>Rebuilds the table while a domain moves between services (a handover), which can time out.</summary>
-    private async Task ExpireHandoversAsync(CancellationToken ct)
+    private async Task ExpireDomainMovesAsync(CancellationToken ct)
     {
         while (true)
         {
-            await _handover.WaitAsync(ct);
+            await _domainMoving.WaitAsync(ct);
             await Task.Delay(BatchDelay, _context.Time, ct);
             Publish(state: null);
         }
@@ -177,7 +177,7 @@ public sealed class Dispatcher
     {
         while (true)
         {
-            await _broadcast.WaitAsync(ct);
+            await _routesChanged.WaitAsync(ct);
             var next = _shared.Table;
             var impact = new RouteImpact(sent, next);
             await _shared.Sessions.WakeInBatchesAsync(_shared.Sessions.Nodes.Where(impact.Affects).ToHashSet());

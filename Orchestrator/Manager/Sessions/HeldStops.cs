@@ -23,7 +23,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     private RouteTable? _table;
 
     /// <summary>Whether the stop is delayed: also while a removed service's task still serves its domains.</summary>
-    public bool Has(TaskId task)
+    public bool IsHeld(TaskId task)
     {
         lock (_gate)
             return _held.ContainsKey(task) || _table?.Retains(task) == true;
@@ -35,11 +35,11 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     {
         if (before is not null) // stop waiting for nodes that no longer route traffic
             foreach (var node in MapDifference.Between(before.State.Nodes, next.State.Nodes))
-                if (!MaySend(node.After))
-                    Release(held => held.Awaited.Remove(new NodeId(node.Key)) && held.Awaited.Count == 0);
+                if (!MayRoute(node.After))
+                    Release(held => held.PendingNodes.Remove(new NodeId(node.Key)) && held.PendingNodes.Count == 0);
         foreach (var service in LeavingTasks(before, next).GroupBy(task => task.Service))
         {
-            var nodes = AwaitedFor(service.Key, next).ToArray();
+            var nodes = NodesRoutingTo(service.Key, next).ToArray();
             if (nodes.Length == 0)
                 continue;
             var stop = new HeldStop(next.Version, clock.GetTimestamp(), [.. nodes])
@@ -60,7 +60,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
 
     /// <summary>Records that the node has applied the route table of that version.</summary>
     public void Acknowledge(NodeId node, ulong version) => Release(
-        held => held.Version <= version && held.Awaited.Remove(node) && held.Awaited.Count == 0);
+        held => held.Version <= version && held.PendingNodes.Remove(node) && held.PendingNodes.Count == 0);
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -78,10 +78,10 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     {
         if (TimeUntilCheck(held) > TimeSpan.Zero)
             return false;
-        held.Awaited.RemoveWhere(node => TimeLeftFor(node, held) <= TimeSpan.Zero);
-        if (held.Awaited.Count == 0)
+        held.PendingNodes.RemoveWhere(node => TimeLeftFor(node, held) <= TimeSpan.Zero);
+        if (held.PendingNodes.Count == 0)
             return true;
-        held.MinWait = clock.GetElapsedTime(held.Since) + held.Awaited.Min(node => TimeLeftFor(node, held));
+        held.MinWait = clock.GetElapsedTime(held.Since) + held.PendingNodes.Min(node => TimeLeftFor(node, held));
         return false;
     });
 
@@ -136,15 +136,15 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             : before.Serves || before.AwaitsMinReady;
 
     /// <summary>Nodes that may still send to tasks of the service.</summary>
-    private static IEnumerable<NodeId> AwaitedFor(ServiceId id, RouteTable table)
+    private static IEnumerable<NodeId> NodesRoutingTo(ServiceId id, RouteTable table)
     {
         var service = table.Routes.Services[id.Value];
         return table.State.Nodes.Values
-            .Where(node => MaySend(node) && service.IsVisibleTo(table.NetworksFor(node.Id)))
+            .Where(node => MayRoute(node) && service.IsVisibleTo(table.NetworksFor(node.Id)))
             .Select(node => node.Id);
     }
 
-    private static bool MaySend(Node? node) =>
+    private static bool MayRoute(Node? node) =>
         RouteChanges.IsReachable(node) && node!.Description.Networking is not null;
 
     /// <summary>The held tasks of one service.</summary>
@@ -159,7 +159,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         /// <summary>No node times out before this much time has elapsed; then each node's timeout is checked.</summary>
         public TimeSpan MinWait { get; set; } = NodeTimeout;
 
-        public HashSet<NodeId> Awaited => awaited;
+        public HashSet<NodeId> PendingNodes => awaited;
 
         public required ImmutableArray<ServiceTask> Tasks { get; init; }
     }

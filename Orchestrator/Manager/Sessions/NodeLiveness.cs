@@ -56,7 +56,7 @@ internal static class NodeLiveness
     /// case is a partition, and affects only a single manager: with several, it would lose leadership. When the
     /// partition ends, all timeouts restart.
     /// </summary>
-    public static HeartbeatLog Adjust(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
+    public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
     {
         if (beats.LastSeen.Count == 0 && now < beats.StartedAt + Grace)
             return beats with { ResumedAt = now };
@@ -157,7 +157,7 @@ internal sealed partial class LivenessLoop(
     private static readonly TimeSpan SingleNodePause = TimeSpan.FromSeconds(10);
 
     private readonly Signal _nodesChanged = new(context.Time);
-    private (object? Nodes, int Count) _compared;
+    private (object? Nodes, int Count) _lastChecked;
 
     /// <summary>Further cleanup for lost nodes. Called after each check.</summary>
     public Func<CancellationToken, Task> AfterCheck { get; init; } = static _ => Task.CompletedTask;
@@ -180,7 +180,7 @@ internal sealed partial class LivenessLoop(
             if (Limits.Down < previous.Down)
                 beats = beats with { ResumedAt = sessions.Now };
             previous = Limits;
-            beats = NodeLiveness.Adjust(state, beats, now);
+            beats = NodeLiveness.ExtendTimeouts(state, beats, now);
             await ApplyAsync(NodeLiveness.Evaluate(state, beats, now), beats, ct);
             ForgetRemoved(state);
             await AfterCheck(ct);
@@ -199,21 +199,21 @@ internal sealed partial class LivenessLoop(
                 await Task.Delay(pause, context.Time, ct);
                 now += pause;
             }
-            var late = sessions.Now - now;
-            if (late < TimeSpan.Zero)
-                (now, late) = (now + late, TimeSpan.Zero);
+            var lag = sessions.Now - now;
+            if (lag < TimeSpan.Zero)
+                (now, lag) = (now + lag, TimeSpan.Zero);
             // Every check runs a little late, more so on a busy host.
-            sessions.DiscountStall(late);
-            if (late < Limits.Suspect)
+            sessions.DiscountStall(lag);
+            if (lag < Limits.Suspect)
                 continue;
-            LogStalled(logger, late.TotalSeconds);
+            LogStalled(logger, lag.TotalSeconds);
             beats = beats with { ResumedAt = sessions.Now };
         }
     }
 
     private Task ApplyAsync(LivenessResult result, HeartbeatLog beats, CancellationToken ct) => Task.WhenAll([
         .. result.Suspects.Select(node => SuspectAsync(node, beats, ct)),
-        .. result.Lost.Select(node => ExpireAsync(node, beats, ct)),
+        .. result.Lost.Select(node => MarkDownAsync(node, beats, ct)),
         .. result.Fenced.Select(node => FenceAsync(node, beats, ct)),
     ]);
 
@@ -221,12 +221,12 @@ internal sealed partial class LivenessLoop(
     {
         // Only this method removes entries, so an equal count means the same nodes.
         var count = sessions.LastSeen.Count;
-        if (ReferenceEquals(_compared.Nodes, state.Nodes) && _compared.Count == count)
+        if (ReferenceEquals(_lastChecked.Nodes, state.Nodes) && _lastChecked.Count == count)
             return;
         var removed = sessions.LastSeen.Select(pair => pair.Key).Where(key => !state.Nodes.ContainsKey(key)).ToArray();
         foreach (var node in removed)
             sessions.Forget(new NodeId(node));
-        _compared = removed.Length == 0 ? (state.Nodes, count) : default;
+        _lastChecked = removed.Length == 0 ? (state.Nodes, count) : default;
     }
 
     private async Task SuspectAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)
@@ -236,7 +236,7 @@ internal sealed partial class LivenessLoop(
             LogSuspect(logger, id);
     }
 
-    private async Task ExpireAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)
+    private async Task MarkDownAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)
     {
         // Close the session first, so that a node that is still alive reconnects and becomes ready again.
         if (sessions.Find(id) is { } session)

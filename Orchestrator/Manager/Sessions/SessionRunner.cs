@@ -64,7 +64,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                     break;
                 case NetworkReceipt receipt:
                     session.Networks.Acknowledge(receipt.Number);
-                    context.Held.Acknowledge(session.Node, session.Networks.AppliedVersion); // releases delayed stops
+                    context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion); // releases delayed stops
                     break;
                 case UsageReport usage:
                     context.Usage.Add(session.Node, usage);
@@ -85,7 +85,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <summary>Keeps the node's heartbeat fresh while the report waits for Raft.</summary>
     private async Task AddAsync(AgentStatusReport report, CancellationToken ct)
     {
-        var adding = context.Intake.AddAsync(session, report, ct).AsTask();
+        var adding = context.StatusWriter.AddAsync(session, report, ct).AsTask();
         while (!adding.IsCompleted)
         {
             await Task.WhenAny(adding, Task.Delay(TouchInterval, context.Dispatch.Time, ct));

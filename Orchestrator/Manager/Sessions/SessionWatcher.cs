@@ -132,11 +132,11 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         if (row is { Status.State: NodeState.Unknown } && context.IsOverdue(session.Node))
             return;
         await (needsNumber
-            ? context.Nodes.ChangeSerialAsync(session.Node, Connected, ct)
-            : context.Nodes.ChangeAsync(session.Node, Connected, ct));
+            ? context.Nodes.ChangeSerialAsync(session.Node, MarkConnected, ct)
+            : context.Nodes.ChangeAsync(session.Node, MarkConnected, ct));
         _written = (row, description, state.Format);
 
-        Node? Connected(Node node)
+        Node? MarkConnected(Node node)
         {
             var next = NodeChanges.Connected(node, description, AddressOf(node), context.Dispatch.Now, context.State);
             var tls = state.Format >= Formats.Teams ? session.Hello?.Tls : null;
@@ -169,13 +169,13 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         if (session.Networks.Next(table, self, Supports(AgentAbilities.Gateway)) is { } set)
             await SendAsync(set, ct);
         else
-            context.Held.Acknowledge(session.Node, session.Networks.AppliedVersion);
+            context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion);
     }
 
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
         var delta = AssignmentDiff.Between(
-            _view, state, session.Node, context.Held.Has, lacksTeams: !Supports(AgentAbilities.Teams),
+            _view, state, session.Node, context.DelayedStops.IsHeld, lacksTeams: !Supports(AgentAbilities.Teams),
             lacksPods: !Supports(AgentAbilities.Pods), lacksDrivers: !Supports(AgentAbilities.SecretDrivers));
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is not { } set)

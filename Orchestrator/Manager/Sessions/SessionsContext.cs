@@ -8,13 +8,13 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>The leader's state that the sessions (agent connections) of all nodes share.</summary>
 internal sealed record SessionsContext(
-    DispatchingContext Dispatch, SessionTable Sessions, StatusIntake Intake, NodeWriter Nodes)
+    DispatchingContext Dispatch, SessionTable Sessions, StatusIntake StatusWriter, NodeWriter Nodes)
 {
     private volatile RouteTable _table = RouteTable.Of(Dispatch.Store.Current);
 
     public StateSnapshot State => Dispatch.Store.Current;
 
-    /// <summary>The newest routes that sessions may send. <see cref="Held"/> has already seen them.</summary>
+    /// <summary>The newest routes that sessions may send. <see cref="DelayedStops"/> has already seen them.</summary>
     public RouteTable Table
     {
         get => _table;
@@ -22,7 +22,7 @@ internal sealed record SessionsContext(
     }
 
     /// <summary>Task stops that are delayed until the nodes no longer route to those tasks.</summary>
-    public HeldStops Held { get; } = new(Sessions, Dispatch.Time);
+    public HeldStops DelayedStops { get; } = new(Sessions, Dispatch.Time);
 
     public UsageIntake Usage { get; } = new(Dispatch, Sessions);
 

@@ -38,7 +38,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     /// <summary>Running tasks that are stored as starting for a period, like Kubernetes' minReadySeconds.</summary>
     private readonly HashSet<TaskId> _awaitingMinReady = [];
 
-    private int _reportedWaiting;
+    private int _queueGauge;
 
     /// <summary>Queues a report. It is acknowledged once it is durable.</summary>
     public ValueTask AddAsync(NodeSession session, AgentStatusReport report, CancellationToken ct) =>
@@ -54,9 +54,9 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
                 await interval;
                 var batch = TakeBatch();
                 interval = Task.Delay(IntervalOf(context.Store.Current.Nodes.Count), context.Time, ct);
-                ReportWaiting(batch.Count + _queue.Reader.Count);
+                SetQueueGauge(batch.Count + _queue.Reader.Count);
                 await WriteAsync(batch, ct);
-                ReportWaiting(_queue.Reader.Count);
+                SetQueueGauge(_queue.Reader.Count);
                 if (batch.Any(IsLeaseRenewal))
                     await ConfirmLeadershipAsync(ct);
                 SendReceipts(batch);
@@ -64,7 +64,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         }
         finally
         {
-            ReportWaiting(0);
+            SetQueueGauge(0);
         }
     }
 
@@ -95,10 +95,10 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private void TrackMinReady(IEnumerable<ServiceTask> tasks) =>
         _awaitingMinReady.UnionWith(tasks.Where(LeaderMinReady.AwaitsMinReady).Select(task => task.Id));
 
-    private void ReportWaiting(int reports)
+    private void SetQueueGauge(int reports)
     {
-        DispatcherInstruments.WaitingReports.Add(reports - _reportedWaiting);
-        _reportedWaiting = reports;
+        DispatcherInstruments.WaitingReports.Add(reports - _queueGauge);
+        _queueGauge = reports;
     }
 
     private static TimeSpan IntervalOf(int nodes) =>

@@ -131,7 +131,7 @@ internal sealed partial class TrustReconciler(
     }
 
     /// <summary>Applies missed CA rotations, if that manager proves them with a CA that this node trusts.</summary>
-    public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusal, CancellationToken ct)
+    public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusalLevel, CancellationToken ct)
     {
         var identity = agent.Identity.Current;
         try
@@ -148,7 +148,7 @@ internal sealed partial class TrustReconciler(
             or UnauthorizedAccessException)
         {
             var isExpected = e is JoinException { Failure: not JoinFailure.WrongToken };
-            LogNotCaughtUp(isExpected ? LogLevel.Debug : refusal, manager, e.Message);
+            LogNotCaughtUp(isExpected ? LogLevel.Debug : refusalLevel, manager, e.Message);
             return false;
         }
     }

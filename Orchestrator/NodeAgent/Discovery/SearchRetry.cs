@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Discovery;
 internal sealed partial class SearchRetry(
     string action, Backoff backoff, ImmutableArray<string> watchedFiles, TimeProvider time, ILogger logger)
 {
-    public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>An unchanged problem is logged again after this time.</summary>
     private static readonly TimeSpan RelogInterval = TimeSpan.FromMinutes(10);
@@ -18,28 +18,28 @@ internal sealed partial class SearchRetry(
     /// <summary>Why the last attempt failed; empty if it did not, or while no discovery runs.</summary>
     public string Problem => _problem;
 
-    /// <param name="round">returns the problem, or null</param>
-    public async Task RunAsync(Func<bool> isNeeded, Func<CancellationToken, Task<string?>> round, CancellationToken ct)
+    /// <param name="search">returns the problem, or null</param>
+    public async Task RunAsync(Func<bool> isNeeded, Func<CancellationToken, Task<string?>> search, CancellationToken ct)
     {
-        var logged = 0L;
-        for (var rounds = 1; isNeeded(); rounds++)
+        var loggedAt = 0L;
+        for (var attempts = 1; isNeeded(); attempts++)
         {
             var stamps = Stamps();
-            var problem = await TryAsync(round, ct) ?? "";
+            var problem = await TryAsync(search, ct) ?? "";
             if (problem.Length > 0 && isNeeded()
-                && (problem != _problem || time.GetElapsedTime(logged) >= RelogInterval))
+                && (problem != _problem || time.GetElapsedTime(loggedAt) >= RelogInterval))
             {
                 LogFailed(action, problem);
-                logged = time.GetTimestamp();
+                loggedAt = time.GetTimestamp();
             }
             _problem = problem;
-            var (start, delay) = (time.GetTimestamp(), backoff.Delay(rounds, _jitter.Next()));
+            var (start, delay) = (time.GetTimestamp(), backoff.Delay(attempts, _jitter.Next()));
             while (isNeeded() && time.GetElapsedTime(start) < delay)
             {
-                await Task.Delay(Period, time, ct);
+                await Task.Delay(PollInterval, time, ct);
                 if (stamps.SequenceEqual(Stamps()))
                     continue;
-                rounds = 0;
+                attempts = 0;
                 break;
             }
         }
@@ -47,11 +47,11 @@ internal sealed partial class SearchRetry(
     }
 
     /// <summary>An attempt contacts untrusted servers, whose responses must not crash the daemon.</summary>
-    private async Task<string?> TryAsync(Func<CancellationToken, Task<string?>> round, CancellationToken ct)
+    private async Task<string?> TryAsync(Func<CancellationToken, Task<string?>> search, CancellationToken ct)
     {
         try
         {
-            return await round(ct);
+            return await search(ct);
         }
         catch (Exception e)
         {

@@ -10,18 +10,18 @@ internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimePr
     public async Task<EngineUse?> ReadAsync(EngineUseRequest request, CancellationToken ct)
     {
         if (!agent.HasSession || agent.Managers is not [var leader, ..])
-            return WithoutManagers(request);
+            return WithoutLeader(request);
         try
         {
             return await new JoinClient(clock).ReadEngineUseAsync(leader, identity, request, ct);
         }
         catch (JoinException)
         {
-            return WithoutManagers(request); // also under a version 0.3 leader, which lacks the route
+            return WithoutLeader(request); // also under a version 0.3 leader, which lacks the route
         }
     }
 
-    private EngineUse? WithoutManagers(EngineUseRequest request) => request.Removes ? null : new EngineUse
+    private EngineUse? WithoutLeader(EngineUseRequest request) => request.Removes ? null : new EngineUse
     {
         Mounts = [.. request.MountedVolumes.Select(name => ResolvedVolume.From(agent.Description.Volumes, name))],
     };

@@ -15,7 +15,7 @@ internal static class ListeningPorts
     private const string CloseWait = "08";
 
     /// <summary>Empty send and receive queues. For a listening socket, an empty accept queue.</summary>
-    private const string Empty = "00000000:00000000";
+    private const string EmptyQueues = "00000000:00000000";
     private const string OnlyFinToSend = "00000001:";
     private const string Ipv4Mapped = "0000000000000000FFFF0000";
 
@@ -34,18 +34,18 @@ internal static class ListeningPorts
     /// <returns>false if the process has exited; true if this daemon lacks permission to check</returns>
     public static bool Has(int pid, IEnumerable<uint> ports, bool matchAny)
     {
-        if (Find(pid) is not { } listening)
+        if (FindListening(pid) is not { } listening)
             return true;
         return matchAny ? ports.Any(listening.Contains) : ports.All(listening.Contains);
     }
 
     /// <returns>empty if the process has exited, or if this daemon lacks permission to check</returns>
-    public static IEnumerable<uint> Of(int pid) => Find(pid) ?? [];
+    public static IEnumerable<uint> Of(int pid) => FindListening(pid) ?? [];
 
     /// <summary>Whether the listening ports have open connections.</summary>
     /// <param name="onlyUnserved">count only connections that are not accepted yet, or have queued data</param>
     public static bool AreInUse(int pid, bool onlyUnserved) =>
-        TableOf(pid) is { } table && AreInUse(table, onlyUnserved);
+        ReadTable(pid) is { } table && AreInUse(table, onlyUnserved);
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static bool AreInUse(IReadOnlyCollection<string> table, bool onlyUnserved)
@@ -58,7 +58,7 @@ internal static class ListeningPorts
     /// The remote addresses of the proxies' connections to the process. Proxies close their idle connections to a task
     /// before the task is stopped, so each is a request in flight.
     /// </summary>
-    public static IEnumerable<string> ProxiedRequestsOf(int pid) => ProxiedRequestsIn(TableOf(pid) ?? []);
+    public static IEnumerable<string> ProxiedRequestsOf(int pid) => ProxiedRequestsIn(ReadTable(pid) ?? []);
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static IEnumerable<string> ProxiedRequestsIn(IReadOnlyCollection<string> table)
@@ -74,12 +74,12 @@ internal static class ListeningPorts
     public static IEnumerable<uint> ListeningIn(IEnumerable<string> table) =>
         PortsOf(table, (state, _) => state == Listening);
 
-    /// <inheritdoc cref="TableOf"/>
-    private static HashSet<uint>? Find(int pid)
+    /// <inheritdoc cref="ReadTable"/>
+    private static HashSet<uint>? FindListening(int pid)
     {
         if (TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners)
             return [.. listeners.Where(socket => !IsLoopback(socket.Address)).Select(socket => (uint)socket.Port)];
-        return TableOf(pid) is { } table ? [.. ListeningIn(table)] : null;
+        return ReadTable(pid) is { } table ? [.. ListeningIn(table)] : null;
     }
 
     private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(ClientAddress.Unmap(address));
@@ -97,7 +97,7 @@ internal static class ListeningPorts
     {
         if (Closing.Contains(state))
             return !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal);
-        var hasQueuedData = queues != Empty && (state == Listening || IsOpen(state));
+        var hasQueuedData = queues != EmptyQueues && (state == Listening || IsOpen(state));
         return state == SynReceived || hasQueuedData;
     }
 
@@ -117,7 +117,7 @@ internal static class ListeningPorts
     }
 
     /// <returns>empty if the process has exited; null if this daemon lacks permission</returns>
-    private static List<string>? TableOf(int pid)
+    private static List<string>? ReadTable(int pid)
     {
         try
         {

@@ -31,13 +31,13 @@ internal static class PortDetector
     private static readonly TimeSpan WatchTime = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a task that is not a replacement waits for its port before it counts as running.</summary>
-    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxPortWait = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
     /// <summary>Whether scans continue: no port was found yet, or the watch time has not ended.</summary>
-    public static bool IsActive(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
+    public static bool IsScanning(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
         && (task.Scan is null
             ? task.Status.Detected is not { Listening.IsEmpty: false }
             : task.Scan.WatchUntil is not null);
@@ -45,7 +45,7 @@ internal static class PortDetector
     /// <summary>The ports that receive the proxy's requests, if they are known before the task listens.</summary>
     public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running) =>
         task.Assignment.HttpPorts
-            .Append(task.Assignment.PortDetection != PortDetection.Observed && IsActive(task)
+            .Append(task.Assignment.PortDetection != PortDetection.Observed && IsScanning(task)
                 ? ExposedPort(running)
                 : 0)
             .Where(port => port > 0).Select(port => (uint)port);
@@ -77,9 +77,9 @@ internal static class PortDetector
     }
 
     /// <returns>null if no further scan is needed</returns>
-    public static Step? Next(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    public static Step? NextScan(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
-        if (!IsActive(task) || seen.Container.Pid == 0)
+        if (!IsScanning(task) || seen.Container.Pid == 0)
             return null;
         var pause = task.Scan switch
         {
@@ -93,7 +93,7 @@ internal static class PortDetector
             : new ScanPorts(seen.Container, now);
     }
 
-    public static TaskAndContainer After(TaskAndContainer view, ScanPorts call, IEnumerable<uint> ports)
+    public static TaskAndContainer WithScanResult(TaskAndContainer view, ScanPorts call, IEnumerable<uint> ports)
     {
         ImmutableArray<int> listening =
             [.. ports.Select(port => (int)port).Distinct().Order().Take(DetectedPorts.MaxListening)];
@@ -120,7 +120,7 @@ internal static class PortDetector
     {
         PortDetection.Observed => false, // the service declares its ports, so detection only diagnoses a wrong one
         PortDetection.Required => listening.Length != 1, // the task is a replacement in an update
-        _ => listening.IsEmpty && age >= TimeSpan.Zero && age < StartLimit,
+        _ => listening.IsEmpty && age >= TimeSpan.Zero && age < MaxPortWait,
     };
 
     private static TimeSpan AgeOf(TaskRecord task, ContainerObservation running, DateTimeOffset now) =>

@@ -55,7 +55,7 @@ internal static class ProxyConfigs
     {
         if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
             return true;
-        var networks = Callable(desired, joining.Networks.Select(joined => joined.Network.Id));
+        var networks = WithoutIngress(desired, joining.Networks.Select(joined => joined.Network.Id));
         var targets = MeshTargets(ServicesOf(desired.View, networks, retained: [])).ToArray();
         if (targets.Length == 0)
             return true;
@@ -69,10 +69,10 @@ internal static class ProxyConfigs
     /// <summary>Also trusts the SNAT address from which the host forwards trusted proxies' connections.</summary>
     private static ProxySettings WithTrustedSources(ProxySettings settings) => settings with
     {
-        TrustedProxies = Extend(settings.TrustedProxies), ProxyProtocolPeers = Extend(settings.ProxyProtocolPeers),
+        TrustedProxies = WithSnatAddresses(settings.TrustedProxies), ProxyProtocolPeers = WithSnatAddresses(settings.ProxyProtocolPeers),
     };
 
-    private static ImmutableArray<string> Extend(ImmutableArray<string> ranges) => ranges.IsEmpty
+    private static ImmutableArray<string> WithSnatAddresses(ImmutableArray<string> ranges) => ranges.IsEmpty
         ? ranges
         : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSource}/{(range.IsIpv6 ? 128 : 32)}")];
 
@@ -146,14 +146,14 @@ internal static class ProxyConfigs
         ];
     }
 
-    private static HashSet<NetworkId> LocalNetworks(NetworkIntent desired) => Callable(
+    private static HashSet<NetworkId> LocalNetworks(NetworkIntent desired) => WithoutIngress(
         desired,
         desired.View.Tasks.Values.Where(task => task.Node == desired.View.Self)
             .SelectMany(task => task.Addresses).Select(address => address.Network)
             .Concat(desired.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
 
     /// <summary>Tasks cannot call each other on the ingress network.</summary>
-    private static HashSet<NetworkId> Callable(NetworkIntent desired, IEnumerable<NetworkId> networks) =>
+    private static HashSet<NetworkId> WithoutIngress(NetworkIntent desired, IEnumerable<NetworkId> networks) =>
         [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
 
     private static ProxyService ConfigOf(RoutedService service, HashSet<NetworkId> networks) => new()

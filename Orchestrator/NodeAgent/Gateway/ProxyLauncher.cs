@@ -18,7 +18,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     private readonly string _launchFile = Path.Combine(directory, "launch");
     private readonly string _recordFile = Path.Combine(directory, "current");
 
-    private readonly ReplacedLibraries _libraries = new(time);
+    private readonly ReplacedLibraries _replacedLibraries = new(time);
 
     internal bool IsWanted => File.Exists(_launchFile);
 
@@ -67,7 +67,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     {
         var (stored, fingerprint) = (ProxyRecord.Load(_recordFile), launch.Fingerprint());
         var record = stored.Pid == 0 || ProxyProcesses.IsRunning(stored.Pid, directory) ? stored : stored.Exited(Now);
-        if (record.Pid != 0 && _libraries.AreUsedBy(record.Pid))
+        if (record.Pid != 0 && _replacedLibraries.AreUsedBy(record.Pid))
             record = record with { Fingerprint = "" }; // a shared library was updated, so force a replacement
         if (record.Pid != 0 && record.Fingerprint == fingerprint)
             record = record.Running(Now);

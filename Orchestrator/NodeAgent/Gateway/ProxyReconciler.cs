@@ -36,7 +36,7 @@ internal sealed partial class ProxyReconciler(
 
     private NetworkIntent? _desired;
     private ProxyConfig _config = new();
-    private byte[] _bytes = [];
+    private byte[] _serialized = [];
 
     /// <summary>The configuration in the file and in all proxies; empty if that is unknown.</summary>
     private byte[] _applied = [];
@@ -64,7 +64,7 @@ internal sealed partial class ProxyReconciler(
     /// <summary>Whether the node is connected to the leader. Set it before <see cref="ApplyAsync"/>.</summary>
     internal bool IsConnected { get; set; }
 
-    private NodeContact Contact
+    private NodeContact ManagerContact
     {
         get
         {
@@ -96,7 +96,7 @@ internal sealed partial class ProxyReconciler(
 
             // The previous daemon may have exited before it sent the file, so new tasks wait for a configuration.
             if (_launcher.IsWanted)
-                await RedirectAsync(_config with { Callers = [] }, ct);
+                await UpdateMeshAsync(_config with { Callers = [] }, ct);
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
         {
@@ -114,13 +114,13 @@ internal sealed partial class ProxyReconciler(
         try
         {
             if (!_isRemoved)
-                Report(await ReconcileAsync(desired, ct));
+                SetError(await ReconcileAsync(desired, ct));
             QueueingProxies =
                 _config.Services.Any(service => service.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            Report($"cannot configure the proxy: {e.Message}");
+            SetError($"cannot configure the proxy: {e.Message}");
             if (!_mesh.HasFailed)
                 _mesh = _mesh with { HasFailed = true };
         }
@@ -141,7 +141,7 @@ internal sealed partial class ProxyReconciler(
         if (!ReferenceEquals(desired, _desired))
         {
             _config = ProxyConfigs.Of(desired, _config);
-            (_desired, _bytes) = (desired, RecordSerializer.Serialize(_config));
+            (_desired, _serialized) = (desired, RecordSerializer.Serialize(_config));
         }
         if (!ProxyConfigs.NeedsProxy(_config))
         {
@@ -167,7 +167,7 @@ internal sealed partial class ProxyReconciler(
             LogRunning(logger, record.Pid);
         _pid = record.Pid;
         if (record.Pid != 0)
-            await RedirectAsync(_config, ct);
+            await UpdateMeshAsync(_config, ct);
         else if (!_mesh.HasFailed || !_mesh.Targets.IsEmpty)
             _mesh = MeshRedirect.None with { HasFailed = true };
         return record.Error.Length > 0
@@ -178,20 +178,20 @@ internal sealed partial class ProxyReconciler(
     /// <summary>Without a new configuration, it only checks that the proxies respond.</summary>
     private async Task<ImmutableArray<ProxyReport>> ConfigureAsync(CancellationToken ct)
     {
-        if (_applied.AsSpan().SequenceEqual(_bytes) && File.Exists(_configFile))
+        if (_applied.AsSpan().SequenceEqual(_serialized) && File.Exists(_configFile))
             return await SendAsync(new ProxyRequest(), ct);
         _applied = [];
         ImmutableArray<ProxyReport> reports;
         try
         {
             // Written first: a starting proxy reads the file after it has opened its socket, so it misses nothing.
-            DurableFile.Replace(_configFile, _bytes);
+            DurableFile.Replace(_configFile, _serialized);
         }
         finally
         {
             reports = await SendAsync(new ProxyRequest { Config = _config }, ct);
         }
-        _applied = _bytes;
+        _applied = _serialized;
         return reports;
     }
 
@@ -209,7 +209,7 @@ internal sealed partial class ProxyReconciler(
         {
             try
             {
-                if (await _control.SendAsync(pid, request with { Contact = Contact }, ct) is { } report)
+                if (await _control.SendAsync(pid, request with { Contact = ManagerContact }, ct) is { } report)
                     return report;
             }
             catch (Exception e) when (e is NetworkException or InvalidDataException)
@@ -228,7 +228,7 @@ internal sealed partial class ProxyReconciler(
         return null;
     }
 
-    private async Task RedirectAsync(ProxyConfig config, CancellationToken ct)
+    private async Task UpdateMeshAsync(ProxyConfig config, CancellationToken ct)
     {
         var mesh = ProxyConfigs.RedirectOf(config);
         mesh = mesh with { HasSocketMatch = !mesh.Targets.IsEmpty && await _socketMatch.IsSupportedAsync(ct) };
@@ -237,7 +237,7 @@ internal sealed partial class ProxyReconciler(
             _mesh = mesh;
     }
 
-    private void Report(string error)
+    private void SetError(string error)
     {
         error = error.Length > MaxErrorLength ? error[..MaxErrorLength] + " …" : error;
         if (error.Length > 0 && error != _error)

@@ -15,8 +15,8 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
     /// <summary>A condition ends only this far above its threshold, so that it does not flap.</summary>
     private const double RecoveryFactor = 1.1;
 
-    private const long FullInodes = 10_000;
-    private const long PressureFactor = 5;
+    private const long MinFreeInodes = 10_000;
+    private const long PressureInodeFactor = 5;
 
     private volatile DiskCondition _current = new();
 
@@ -31,13 +31,13 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
         var before = _current;
         var ownDisks = directories().Select(directory => new MountedDisk(directory, directory)).ToList();
         var full = FindShortage(ownDisks, options.MinFreeDisk, 1, before.Full.Length > 0);
-        var pressure = FindShortage(ownDisks, options.ImageGcFreeDisk, PressureFactor, before.Pressure.Length > 0);
+        var pressure = FindShortage(ownDisks, options.ImageGcFreeDisk, PressureInodeFactor, before.Pressure.Length > 0);
         var ofVolumes = pressure.Length > 0
             ? "" // most volumes are on these disks
-            : FindShortage(Volumes(), options.ImageGcFreeDisk, PressureFactor, before.VolumePressure.Length > 0);
+            : FindShortage(Volumes(), options.ImageGcFreeDisk, PressureInodeFactor, before.VolumePressure.Length > 0);
         // A full disk also triggers image removal, unless that is disabled.
-        var collects = options.ImageGcFreeDisk is { Percent: > 0, Bytes: > 0 };
-        return _current = new DiskCondition(pressure.Length == 0 && collects ? full : pressure, full, ofVolumes);
+        var isGcEnabled = options.ImageGcFreeDisk is { Percent: > 0, Bytes: > 0 };
+        return _current = new DiskCondition(pressure.Length == 0 && isGcEnabled ? full : pressure, full, ofVolumes);
     }
 
     /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>
@@ -57,7 +57,7 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
             var bytes = threshold.BytesOf(disk.TotalBytes);
             if (disk.FreeBytes < bytes * margin)
                 return $"free space at {name} fell below {Amounts.OfBytes(bytes)}";
-            var inodes = Math.Min(FullInodes, disk.TotalInodes / 100) * inodeFactor;
+            var inodes = Math.Min(MinFreeInodes, disk.TotalInodes / 100) * inodeFactor;
             // A file system without an inode limit may report an unsigned count that is negative as a long.
             if (inodes > 0 && disk.FreeInodes >= 0 && disk.FreeInodes < inodes * margin)
                 return $"free inodes at {name} fell below {inodes}";

@@ -20,7 +20,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     /// <summary>Adds the published ports to a running container's observation.</summary>
     public static ContainerObservation AddTo(ContainerObservation container, TaskRecord task) =>
         container.State == ContainerState.Running && HasOverlayAddress(task.Assignment)
-            ? container with { Ports = NumbersOf(task) }
+            ? container with { Ports = AssignedPorts(task) }
             : container;
 
     /// <summary>Publishes the current ports. Call it when a task has changed.</summary>
@@ -62,15 +62,15 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
         $"{task.Task} {string.Join(' ', task.Ports.Select(port => $"{port.Protocol}{port.HostIp}:{port.Published}"))}";
 
     /// <summary>Assigns a number to each port that has none. A number that was chosen earlier is kept.</summary>
-    private static ImmutableArray<PortConfig> NumbersOf(TaskRecord task) =>
+    private static ImmutableArray<PortConfig> AssignedPorts(TaskRecord task) =>
     [
         .. task.Assignment.HostPorts.Select(port => port.Published > 0
             ? port
             : task.Status.Ports.FirstOrDefault(known => known with { Published = 0 } == port)
-                ?? port with { Published = FreeNumber(port.Protocol) }),
+                ?? port with { Published = FreePort(port.Protocol) }),
     ];
 
-    private static uint FreeNumber(PortProtocol protocol)
+    private static uint FreePort(PortProtocol protocol)
     {
         using var socket = protocol == PortProtocol.Udp
             ? new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp)

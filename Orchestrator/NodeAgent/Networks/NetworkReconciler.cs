@@ -67,7 +67,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private readonly RepairSchedule _repairs = new();
 
     /// <summary>Chains of removed networks, which interfaces may still use.</summary>
-    private readonly HashSet<string> _formerChains = [];
+    private readonly HashSet<string> _obsoleteChains = [];
 
     /// <summary>The router's current state; null if unknown.</summary>
     private RouterState? _state;
@@ -76,7 +76,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private volatile NetworkIntent? _applied;
 
     /// <summary>The last view for which conntrack entries were updated; null until this process has done so.</summary>
-    private NetworkView? _migratedView;
+    private NetworkView? _flowsView;
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
     /// <summary>Incremented if the router or link is recreated, a network gains a subnet, or policies change.</summary>
@@ -90,7 +90,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private string _hostRules = ""; // the host's nftables rules, as last written
     private string _hostListing = ""; // as nft listed them then, to detect external changes; empty if unknown
     private string _dnsTable = "";
-    private DataLink? _link;
+    private VxlanSpec? _link;
 
     private NetworkReconciler(
         NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
@@ -131,7 +131,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet; // of the underlay
 
     /// <summary>The MTU of tasks.</summary>
-    internal int Mtu => _link?.Mtu ?? DataLink.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
+    internal int Mtu => _link?.Mtu ?? VxlanSpec.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
 
     /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
     internal ImmutableArray<string> TakenPorts { get; private set; } = [];
@@ -173,7 +173,7 @@ internal sealed partial class NetworkReconciler : IDisposable
                 _repairs.Complete(DrainNotifications());
             await Policies.ShapeAsync(intent.View, Mtu, ct);
             if (fullCheck)
-                await DeleteFormerChainsAsync(ct);
+                await DeleteObsoleteChainsAsync(ct);
             var needsMaintenance =
                 HasNewSubnets(intent.View) || PolicyEnforcer.HavePoliciesChanged(_applied?.View, intent.View);
             _applied = intent;
@@ -202,9 +202,9 @@ internal sealed partial class NetworkReconciler : IDisposable
             await _helper.EnsureAsync(ct);
             return view;
         }
-        await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(InnerPort(view), ct));
-        var resolvers = DnsServers.Elements(_settings.Resolvers);
-        var inputs = (intent, string.Join(' ', _router.ReadLinkNames()), resolvers);
+        await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(TunneledPort(view), ct));
+        var resolvers = DnsServers.NftSetScript(_settings.Resolvers);
+        var inputs = (intent, string.Join(' ', _router.ReadDeviceNames()), resolvers);
         if (!IsMaintained || inputs != _repairedSets)
         {
             await Connector.RepairAsync(ct);
@@ -217,7 +217,7 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     /// <summary>Whether all installed host rules still exist. Read-only.</summary>
     internal async Task<bool> HasRulesAsync(CancellationToken ct) => _applied is null
-        || (await ListRulesAsync(ct) == _hostListing && await _firewall.IsOpenAsync(InnerPort(_applied.View), ct));
+        || (await ListRulesAsync(ct) == _hostListing && await _firewall.IsOpenAsync(TunneledPort(_applied.View), ct));
 
     internal async Task RemoveAsync(CancellationToken ct)
     {
@@ -272,15 +272,15 @@ internal sealed partial class NetworkReconciler : IDisposable
 
         // Behind NAT, no device has the address.
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null;
-        var link = new DataLink(view.Self, DataTransport.PortOf(view), local, taskMtu);
+        var link = new VxlanSpec(view.Self, DataTransport.PortOf(view), local, taskMtu);
 
         // VXLAN and WireGuard may swap ports, so an outdated link is removed before the tunnel is configured.
         var seen = await _router.ObserveAsync(ct);
-        var keepsLink = link.CanReuse(seen.Link);
-        if (seen.Link is not null && !keepsLink)
+        var keepsLink = link.CanReuse(seen.VxlanAlias);
+        if (seen.VxlanAlias is not null && !keepsLink)
         {
-            await TryAsync(Nft, RouterRules.DropWithoutLink, ct);
-            await _router.DeleteLinkAsync(ct);
+            await TryRemoveAsync(Nft, RouterRules.DropWithoutLink, ct);
+            await _router.DeleteVxlanAsync(ct);
         }
         await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
         if (seen.IsUp && _link is not null)
@@ -291,9 +291,9 @@ internal sealed partial class NetworkReconciler : IDisposable
         var uplink = seen.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
         await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
         if (!keepsLink)
-            await _router.CreateLinkAsync(link, ct);
-        else if (seen.Link != $"{link}")
-            await _router.ResizeLinkAsync(link, ct);
+            await _router.CreateVxlanAsync(link, ct);
+        else if (seen.VxlanAlias != $"{link}")
+            await _router.SetVxlanMtuAsync(link, ct);
         if (!seen.Exists || !keepsLink)
         {
             _state = null;
@@ -301,7 +301,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
         if (!seen.Exists)
             LogRouterCreated(_logger, _router.Netns);
-        else if (!seen.IsUp || string.IsNullOrEmpty(seen.Link))
+        else if (!seen.IsUp || string.IsNullOrEmpty(seen.VxlanAlias))
             LogRouterRepaired(_logger);
         (_link, DeviceMtu) = (link, mtu);
     }
@@ -309,7 +309,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>Raises both MTUs if tasks could not use IPv6. The host then fragments the longest packets.</summary>
     private (int Device, int Task) MtusOf(int mtu, NetworkView view, IPAddress address)
     {
-        var taskMtu = DataLink.MtuOver(
+        var taskMtu = VxlanSpec.MtuOver(
             DataTransport.Encrypts(view) ? mtu - DataTransport.Overhead : mtu, address.AddressFamily);
         return _settings.HasIpv6 && taskMtu < MinIpv6Mtu ? (mtu + MinIpv6Mtu - taskMtu, MinIpv6Mtu) : (mtu, taskMtu);
     }
@@ -334,37 +334,37 @@ internal sealed partial class NetworkReconciler : IDisposable
         Mesh = mesh;
         routed();
         WriteDnsTable(intent);
-        if (change.Leftovers.Length > 0)
-            await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);
+        if (change.Cleanup.Length > 0)
+            await TryRemoveAsync(["ip", "-force", "-batch", "-"], change.Cleanup, ct);
         _state = wanted;
-        _formerChains.ExceptWith(wanted.Chains.Keys);
-        _formerChains.UnionWith(change.FormerNetworks);
-        await ResetChangedNamesAsync(intent.View, ct);
-        var primaries = PrimaryRoutes.Moved(_migratedView, intent.View);
+        _obsoleteChains.ExceptWith(wanted.Chains.Keys);
+        _obsoleteChains.UnionWith(change.RemovedChains);
+        await ResetStaleUdpFlowsAsync(intent.View, ct);
+        var primaries = PrimaryRoutes.Moved(_flowsView, intent.View);
         if (HaveTasksLeft(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
             || (fullCheck && redirected.Count > 0))
             await MoveClientsAsync(intent, wanted, redirected, primaries, ct);
         else
-            _migratedView = intent.View;
+            _flowsView = intent.View;
     }
 
-    private async Task DeleteFormerChainsAsync(CancellationToken ct)
+    private async Task DeleteObsoleteChainsAsync(CancellationToken ct)
     {
-        foreach (var chain in _formerChains.ToArray())
-            if (await TryAsync(Nft, RouterChange.DeleteChain(chain), ct))
-                _formerChains.Remove(chain);
+        foreach (var chain in _obsoleteChains.ToArray())
+            if (await TryRemoveAsync(Nft, RouterChange.DeleteChain(chain), ct))
+                _obsoleteChains.Remove(chain);
     }
 
     /// <summary>A steady UDP sender would keep reaching a service name's (Kubernetes Service's) old target.</summary>
-    private async Task ResetChangedNamesAsync(NetworkView view, CancellationToken ct)
+    private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
     {
-        if (ReferenceEquals(_migratedView?.Names, view.Names) && ReferenceEquals(_migratedView.Services, view.Services))
+        if (ReferenceEquals(_flowsView?.Names, view.Names) && ReferenceEquals(_flowsView.Services, view.Services))
             return;
-        var changed = AddressesOf((_migratedView ?? view).Names.Values
-            .Where(old => _migratedView is null || HasChanged(old, view.Names.GetValueOrDefault(old.Id)))
+        var changed = AddressesOf((_flowsView ?? view).Names.Values
+            .Where(old => _flowsView is null || HasChanged(old, view.Names.GetValueOrDefault(old.Id)))
             .Select(name => name.Address).OfType<NetworkAddress>());
         // The pods of a Kubernetes workload keep running when it loses a published port.
-        var ports = (_migratedView ?? view).Services.Values
+        var ports = (_flowsView ?? view).Services.Values
             .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
             .ToHashSet();
         if (changed.Count == 0 && ports.Count == 0)
@@ -387,7 +387,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private static IEnumerable<uint> UdpPorts(RoutedService? service) =>
         (service?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Udp).Select(port => port.Published);
 
-    private bool HaveTasksLeft(NetworkView view) => _migratedView is null || !_migratedView.Tasks.Values.All(task =>
+    private bool HaveTasksLeft(NetworkView view) => _flowsView is null || !_flowsView.Tasks.Values.All(task =>
         view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
 
     /// <summary>Updates conntrack, so that clients without an established connection leave stopping tasks.</summary>
@@ -402,7 +402,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             view.Tasks.Values.Where(task => !task.Serves && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
         known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Addresses)));
-        var former = AddressesOf((_migratedView ?? view).Tasks.Values.SelectMany(task => task.Addresses));
+        var former = AddressesOf((_flowsView ?? view).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected);
         former.UnionWith(_flows.ScheduledServers);
         var unused = redirected.ToHashSet(); // the routes to delete, unless a connection turns out to use them
@@ -419,14 +419,14 @@ internal sealed partial class NetworkReconciler : IDisposable
                 await _flows.RefuseOthersAsync(family, primaries, ct);
                 unused.ExceptWith(await _flows.EndAsync(family, leaving, IsRemoved, redirected, ct));
             }
-            _migratedView = view;
+            _flowsView = view;
         }
         catch (NetworkException e)
         {
             LogClientsNotMoved(_logger, e.Message);
         }
         if (unused.Count > 0)
-            await TryAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
+            await TryRemoveAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
 
         // A published port may lead to a task on a network that this node is not on.
         bool IsRemoved(Flow flow) => !known.Contains(flow.Server)
@@ -484,7 +484,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         .Concat(_hostPorts.Ports.Select(port => port.Key))
         .ToHashSet();
 
-    private static int InnerPort(NetworkView view) => DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
+    private static int TunneledPort(NetworkView view) => DataTransport.Encrypts(view) ? DataTransport.PortOf(view) : 0;
 
     /// <returns>empty if the table does not exist</returns>
     private async Task<string> ListRulesAsync(CancellationToken ct)
@@ -526,7 +526,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     }
 
     /// <summary>For removals of things that may already be gone, or still be in use.</summary>
-    private async Task<bool> TryAsync(ImmutableArray<string> command, string input, CancellationToken ct)
+    private async Task<bool> TryRemoveAsync(ImmutableArray<string> command, string input, CancellationToken ct)
     {
         try
         {

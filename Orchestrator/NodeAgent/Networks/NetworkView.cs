@@ -9,7 +9,7 @@ internal sealed record NetworkView
     private const int MaxRemovedTasks = 500;
 
     /// <summary>The version after the last applied set; 0 before the first.</summary>
-    internal ulong Number { get; init; }
+    internal ulong Version { get; init; }
 
     /// <summary>This node's key in <see cref="Nodes"/>; 0 until the managers send it.</summary>
     internal int Self { get; init; }
@@ -40,7 +40,7 @@ internal sealed record NetworkView
     /// <returns>null if the set is a delta against another version</returns>
     internal NetworkView? With(NetworkSet set)
     {
-        if (!set.Complete && set.AppliesTo != Number)
+        if (!set.Complete && set.AppliesTo != Version)
             return null;
         var before = set.Complete ? Empty : this;
         var tasks = before.Tasks.RemoveRange(set.RemovedTasks.Select(id => id.Value))
@@ -49,7 +49,7 @@ internal sealed record NetworkView
             .Where(id => !tasks.ContainsKey(id)).Select(id => Tasks.GetValueOrDefault(id)).OfType<RoutedTask>();
         return new NetworkView
         {
-            Number = set.ResultsIn,
+            Version = set.ResultsIn,
             Self = set.Self,
             DataPort = set.DataPort,
             Nodes = before.Nodes.RemoveRange(set.RemovedNodes)
@@ -71,7 +71,7 @@ internal sealed record NetworkView
 
     /// <summary>For a node without managers: routes to replacement tasks, which nobody can report as ready.</summary>
     /// <returns>null if nothing changes</returns>
-    internal NetworkView? WithoutManagers()
+    internal NetworkView? WithReplacementsReady()
     {
         var replacements = Tasks.Values.Where(task => task is { IsTakingOver: true, Serves: false })
             .Select(task => KeyValuePair.Create(task.Id.Value, task with { Serves = true })).ToArray();
@@ -82,7 +82,7 @@ internal sealed record NetworkView
     internal NetworkSet ToCompleteSet() => new()
     {
         Complete = true,
-        ResultsIn = Number,
+        ResultsIn = Version,
         Self = Self,
         DataPort = DataPort,
         Nodes = [.. Nodes.Values],

@@ -40,12 +40,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly NetworkPrograms _programs;
-    private readonly Signal _changed;
-    private readonly Signal _maintain;
-    private readonly Signal _urgent;
-    private readonly Signal _proxy;
+    private readonly Signal _wakeApply;
+    private readonly Signal _wakeMaintenance;
+    private readonly Signal _skipDebounce;
+    private readonly Signal _wakeProxy;
     private readonly DemandWatch _demand;
-    private readonly ViewFile _saved;
+    private readonly ViewFile _viewFile;
     private readonly ClientNamespaces _namespaces;
     private readonly SemaphoreSlim _applyLock = new(1);
     private readonly SemaphoreSlim _maintenanceLock = new(1);
@@ -70,10 +70,10 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         (_settings, _time, _logger) = (settings, time, loggers.For("Networking.NodeNetwork"));
         _programs = new NetworkPrograms(time);
-        (_changed, _maintain) = (new Signal(time), new Signal(time));
-        (_urgent, _proxy) = (new Signal(time), new Signal(time));
+        (_wakeApply, _wakeMaintenance) = (new Signal(time), new Signal(time));
+        (_skipDebounce, _wakeProxy) = (new Signal(time), new Signal(time));
         _demand = new DemandWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
-        _saved = new ViewFile(settings);
+        _viewFile = new ViewFile(settings);
         _namespaces = new ClientNamespaces(settings.NamesFile);
         _description = new NodeNetworking
         {
@@ -105,11 +105,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             if (_desired.View.With(set) is { } view)
                 _desired = _desired with { View = view };
             else
-                LogSetMissing(_logger, set.AppliesTo, _desired.View.Number);
+                LogSetMissing(_logger, set.AppliesTo, _desired.View.Version);
         }
         if (_demand.IsUrgent)
-            _urgent.Set();
-        _changed.Set();
+            _skipDebounce.Set();
+        _wakeApply.Set();
     }
 
     public void OnSessionLost()
@@ -118,11 +118,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             _sessionLostAt ??= _time.GetTimestamp();
             if (_time.GetElapsedTime(_sessionLostAt.Value) < ManagerTimeout
-                || _desired.View.WithoutManagers() is not { } view)
+                || _desired.View.WithReplacementsReady() is not { } view)
                 return;
             _desired = _desired with { View = view };
         }
-        _changed.Set();
+        _wakeApply.Set();
     }
 
     public ImmutableArray<ServiceId> TakeDemand() => _demand.Take();
@@ -150,7 +150,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         lock (_gate)
             _desired = _desired with { Published = tasks };
-        _changed.Set();
+        _wakeApply.Set();
     }
 
     public async Task RunAsync(CancellationToken ct)
@@ -191,13 +191,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _desired = _desired with { Joining = _desired.Joining.SetItem(task.Task, task) };
             _waiting.Add(waiting);
         }
-        _urgent.Set();
-        _changed.Set();
+        _skipDebounce.Set();
+        _wakeApply.Set();
         try
         {
             var mtu = await waiting.Done.Task.WaitAsync(ct);
             _reconciler?.Policies.RequireLimits(task.Task);
-            return new PreparedNetworks(TaskAttachments.Of(task, mtu, _settings.HasIpv6), WriteResolver(task));
+            return new PreparedNetworks(TaskAttachments.Of(task, mtu, _settings.HasIpv6), WriteResolvConf(task));
         }
         finally
         {
@@ -218,17 +218,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         var routed = Desired.View.Tasks.GetValueOrDefault(task.Value);
         if (routed is not { Nameservers.IsEmpty: true }
             && joins.FirstOrDefault(join => join.HasDefaultRoute) is { } main)
-            OnDisk(() => _namespaces.Add(task.Value, main.Address, pid));
+            WrapDiskErrors(() => _namespaces.Add(task.Value, main.Address, pid));
     }
 
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         lock (_gate)
             _desired = _desired with { Joining = _desired.Joining.Remove(task) };
-        _changed.Set();
-        OnDisk(() =>
+        _wakeApply.Set();
+        WrapDiskErrors(() =>
         {
-            var resolver = ResolverPath(task);
+            var resolver = ResolvConfPath(task);
             if (File.Exists(resolver))
                 File.Delete(resolver);
             _namespaces.Remove(task.Value);
@@ -250,7 +250,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             return;
         _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
         await _reconciler.RemoveAsync(ct);
-        OnDisk(_namespaces.Clear);
+        WrapDiskErrors(_namespaces.Clear);
     }
 
     /// <summary>Diagnoses the tasks' connectivity. Read-only.</summary>
@@ -313,7 +313,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                     checkedAt = _time.GetTimestamp();
                 if (fullCheck && problem.Length == 0)
                     await UseSavedViewAsync(repairs: true, ct);
-                await StepAsync(problem, fullCheck, ct);
+                await ApplyDesiredAsync(problem, fullCheck, ct);
                 failures = 0;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
@@ -322,8 +322,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 FailWaiting(e);
             }
             var pause = _reconciler is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.CheckInterval;
-            await _changed.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
-            await _urgent.WaitAsync(Debounce, ct);
+            await _wakeApply.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
+            await _skipDebounce.WaitAsync(Debounce, ct);
         }
     }
 
@@ -332,20 +332,20 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         while (true)
         {
             var polls = _reconciler is { Proxy.IsActive: true };
-            await (polls ? _proxy.WaitAsync(HelperPoll, ct) : _proxy.WaitAsync(ct));
+            await (polls ? _wakeProxy.WaitAsync(HelperPoll, ct) : _wakeProxy.WaitAsync(ct));
             if (Volatile.Read(ref _routed) is not { } routed || _reconciler?.Proxy is not { } proxy)
                 continue;
             var mesh = proxy.Mesh;
             lock (_gate)
-                proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Number > 0;
+                proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Version > 0;
             await proxy.ApplyAsync(routed.Desired, ct);
             await _demand.ConnectAsync(proxy.QueueingProxies, ct);
             if (!ReferenceEquals(mesh, proxy.Mesh)) // the apply loop depends on the proxy's routing mesh state
             {
-                _urgent.Set();
-                _changed.Set();
+                _skipDebounce.Set();
+                _wakeApply.Set();
             }
-            var changed = routed.Complete is var (number, fullSyncs) && Acknowledge(number, fullSyncs);
+            var changed = routed.Acknowledgeable is var (number, fullSyncs) && Acknowledge(number, fullSyncs);
             var (error, failing) = (proxy.Error, proxy.FailingRoutes);
             var isReported = UpdateDescription(before =>
                 before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
@@ -360,17 +360,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         var (failures, checkedAt) = (0, _time.GetTimestamp());
         using var routingChanges = NetlinkMonitor.ForRouting(_settings.HostNetns);
-        ReportRoutes();
+        ReportHostRoutes();
         while (true)
         {
-            await _maintain.WaitAsync(failures == 0 ? HelperPoll : Retry.Delay(failures, 0), ct);
+            await _wakeMaintenance.WaitAsync(failures == 0 ? HelperPoll : Retry.Delay(failures, 0), ct);
             var fullCheck = failures > 0 || _time.GetElapsedTime(checkedAt) >= _settings.CheckInterval;
             if (fullCheck)
                 checkedAt = _time.GetTimestamp();
             try
             {
                 if (routingChanges.Drain() != 0 || fullCheck)
-                    ReportRoutes();
+                    ReportHostRoutes();
                 await MaintainAsync(fullCheck, ct);
                 failures = 0;
             }
@@ -388,7 +388,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         var monitor = new PeerMonitor();
         while (true)
         {
-            await Task.Delay(monitor.Pause, _time, ct);
+            await Task.Delay(monitor.NextDelay, _time, ct);
             var desired = Desired;
             ImmutableArray<int> unreachable = [];
             try
@@ -406,7 +406,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void ReportRoutes()
+    private void ReportHostRoutes()
     {
         var routes = HostRoutes.Read(_settings.HostNetns);
         UpdateDescription(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
@@ -422,8 +422,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             return;
         _joinError = "";
         if (changed)
-            _changed.Set(); // tasks may be waiting for the maintenance
-        if (changed || fullCheck || _saved.IsUrgent(view))
+            _wakeApply.Set(); // tasks may be waiting for the maintenance
+        if (changed || fullCheck || _viewFile.IsUrgent(view))
             Save(view);
     }
 
@@ -432,7 +432,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         try
         {
-            _saved.Save(view);
+            _viewFile.Save(view);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -451,14 +451,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <param name="repairs">also use it if the router exists, but it or the host's rules are broken</param>
     private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
     {
-        if (Desired.View.Self != 0 || _saved.Load() is not { } view) // Self, the node's number, is 0 without a view
+        if (Desired.View.Self != 0 || _viewFile.Load() is not { } view) // Self, the node's number, is 0 without a view
             return;
         var netns = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
         if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
             return; // an existing router is more current than the file
         lock (_gate)
             if (_desired.View.Self == 0)
-                _desired = _desired with { View = view with { Number = 0 } };
+                _desired = _desired with { View = view with { Version = 0 } };
     }
 
     private async Task<bool> IsIntactAsync(RouterNamespace netns, CancellationToken ct) =>
@@ -466,7 +466,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         && (await _programs.RunAsync(_settings.HostNetns, ["nft", "list", "tables"], "", ct))
             .Split('\n').Contains($"table {HostRules.Table}");
 
-    private async Task StepAsync(string problem, bool fullCheck, CancellationToken ct)
+    private async Task ApplyDesiredAsync(string problem, bool fullCheck, CancellationToken ct)
     {
         using var permit = await _applyLock.AcquireAsync(ct);
         NetworkIntent desired;
@@ -486,17 +486,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
             // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
             await _reconciler.ApplyAsync(
-                desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Complete)),
+                desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Acknowledgeable)),
                 CancellationToken.None);
             if (!_reconciler.IsMaintained)
-                _maintain.Set();
+                _wakeMaintenance.Set();
         }
 
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
-        var isAcknowledged = !applies && Acknowledge(desired.View.Number, fullSyncs);
+        var isAcknowledged = !applies && Acknowledge(desired.View.Version, fullSyncs);
         CompleteWaiting(isAcknowledged, problem, desired, waiting);
         if (applies)
-            PassToProxy(new RoutedState(desired, (desired.View.Number, fullSyncs)));
+            PassToProxy(new RoutedState(desired, (desired.View.Version, fullSyncs)));
     }
 
     private bool HasEarlierFiles() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
@@ -504,7 +504,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private void PassToProxy(RoutedState routed)
     {
         Volatile.Write(ref _routed, routed);
-        _proxy.Set();
+        _wakeProxy.Set();
     }
 
     /// <returns>whether <see cref="Applied"/> has changed</returns>
@@ -566,13 +566,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         return true;
     }
 
-    private string WriteResolver(TaskNetworks task)
+    private string WriteResolvConf(TaskNetworks task)
     {
         var text = task.IsStandalone ? "" : TaskAttachments.ResolverText(task, HostDns.Load(_settings));
         if (text.Length == 0)
             return "";
-        var path = ResolverPath(task.Task);
-        OnDisk(() =>
+        var path = ResolvConfPath(task.Task);
+        WrapDiskErrors(() =>
         {
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
             File.WriteAllText(path, text);
@@ -585,7 +585,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     /// <exception cref="NetworkException">the disk is full or not writable</exception>
-    private static void OnDisk(Action action)
+    private static void WrapDiskErrors(Action action)
     {
         try
         {
@@ -597,11 +597,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private string ResolverPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
+    private string ResolvConfPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 
     /// <summary>A desired state whose routes have been applied.</summary>
-    /// <param name="Complete">the last fully applied set, with <see cref="_fullSyncs"/> at that time</param>
-    private sealed record RoutedState(NetworkIntent Desired, (ulong Number, int Count)? Complete);
+    /// <param name="Acknowledgeable">the last fully applied set, with <see cref="_fullSyncs"/> at that time</param>
+    private sealed record RoutedState(NetworkIntent Desired, (ulong Number, int Count)? Acknowledgeable);
 
     /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>
     private sealed record WaitingTask(TaskId Task)

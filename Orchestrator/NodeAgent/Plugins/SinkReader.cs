@@ -27,7 +27,7 @@ internal sealed class SinkReader(
     private bool _wasRunning;
 
     /// <summary>The position of the runtime's last system message, to skip its repetition after a reopen.</summary>
-    private SinkContainer? _noticed;
+    private SinkContainer? _atSystemMessage;
 
     private enum ReadEnd
     {
@@ -56,7 +56,7 @@ internal sealed class SinkReader(
             }
             catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
             {
-                await EndAsync($"the log cannot be read: {e.Message}", ct);
+                await AbandonLogAsync($"the log cannot be read: {e.Message}", ct);
                 if (!_wasRunning)
                     return;
                 await Task.Delay(RefusalDelay, clock, ct);
@@ -90,7 +90,7 @@ internal sealed class SinkReader(
             if (end == ReadEnd.Complete)
                 await SetCompleteAsync(true, ct);
         }
-        await EndAsync("lines may be missing: the container was removed before its log was read", ct);
+        await AbandonLogAsync("lines may be missing: the container was removed before its log was read", ct);
         return IsRemoved = true;
     }
 
@@ -126,8 +126,8 @@ internal sealed class SinkReader(
             var line = joiner.Join(piece);
             if (line.Stream == LogStream.System)
             {
-                if (!resumption.IsSeeking && IsNewNotice)
-                    await queue.WriteAsync(new SinkEntry(_noticed = _container, line), ct);
+                if (!resumption.IsSeeking && IsNewSystemMessage)
+                    await queue.WriteAsync(new SinkEntry(_atSystemMessage = _container, line), ct);
                 continue;
             }
             openingTime ??= clock.GetUtcNow() - opened;
@@ -143,7 +143,7 @@ internal sealed class SinkReader(
             if (resumption.Take(line, out var followsGap) is not { } position)
                 continue;
             if (followsGap)
-                await GapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
+                await QueueGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
             AdvanceTo(position);
             var begin = clock.GetTimestamp();
             await queue.WriteAsync(new SinkEntry(_container, line), ct);
@@ -155,7 +155,7 @@ internal sealed class SinkReader(
         return isRemoved || IsLate() ? ReadEnd.Late : ReadEnd.Complete;
     }
 
-    private bool IsNewNotice => _noticed is null || _noticed.Position != _container.Position;
+    private bool IsNewSystemMessage => _atSystemMessage is null || _atSystemMessage.Position != _container.Position;
 
     private void AdvanceTo(SinkPosition position)
     {
@@ -169,12 +169,12 @@ internal sealed class SinkReader(
         Timed.RunAsync(token => runtime.InspectAsync(_container.Id, token), InspectTimeout, clock, ct);
 
     /// <summary>Reports a gap, unless the log had been read to its end.</summary>
-    private async Task EndAsync(string reason, CancellationToken ct)
+    private async Task AbandonLogAsync(string reason, CancellationToken ct)
     {
         if (_container.IsComplete)
             return;
         _container = _container with { IsComplete = true };
-        await GapAsync(reason, clock.GetUtcNow(), ct);
+        await QueueGapAsync(reason, clock.GetUtcNow(), ct);
     }
 
     private ValueTask SetCompleteAsync(bool isComplete, CancellationToken ct)
@@ -185,7 +185,7 @@ internal sealed class SinkReader(
         return queue.WriteAsync(new SinkEntry(_container, null), ct);
     }
 
-    private ValueTask GapAsync(string reason, DateTimeOffset time, CancellationToken ct) => queue.WriteAsync(
+    private ValueTask QueueGapAsync(string reason, DateTimeOffset time, CancellationToken ct) => queue.WriteAsync(
         new SinkEntry(_container, new LogLine
         {
             TaskId = new TaskId(_container.TaskId), Stream = LogStream.System, Timestamp = time,

@@ -49,12 +49,12 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         _stop.Dispose();
         _stop = new CancellationTokenSource();
         // After a daemon restart, the startup probe is skipped for a container that has already been ready.
-        var hasStarted = !_hasProbed
+        var wasReady = !_hasProbed
             && view.Task is ({ IsReady: true } or { Status.State: TaskState.Running, ReadinessError.Length: > 0 });
         _hasProbed = true;
         var ct = _stop.Token;
         if (view.Task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel))
-            _probing = Task.Run(() => ProbeAsync(view.Task, running, hasStarted, ct), ct);
+            _probing = Task.Run(() => ProbeAsync(view.Task, running, wasReady, ct), ct);
     }
 
     public async ValueTask DisposeAsync()
@@ -71,7 +71,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     }
 
     private async Task ProbeAsync(
-        TaskRecord task, ContainerObservation container, bool hasStarted, CancellationToken ct)
+        TaskRecord task, ContainerObservation container, bool wasReady, CancellationToken ct)
     {
         var runner = new ProbeRunner(agent.Runtime, agent.Clock)
         {
@@ -85,9 +85,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             ActivationWindow =
                 ActivationOptions.ScalesToZero(labels) ? ActivationOptions.HoldTimeout.Read(labels) : default,
         };
-        if (!hasStarted && ServiceOptions.Startup.Read(labels) is { } startup)
+        if (!wasReady && ServiceOptions.Startup.Read(labels) is { } startup)
         {
-            if (!await AwaitStartupAsync(startup, run, ct))
+            if (!await PollStartupAsync(startup, run, ct))
                 return;
             if (ServiceOptions.Readiness.Read(labels) is null)
                 report(new ProbeChange(ServiceOptions.Readiness, ""));
@@ -117,16 +117,16 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
 
     /// <summary>Probes often, but counts only one failure per interval.</summary>
     /// <returns>false if the probe has failed</returns>
-    private async Task<bool> AwaitStartupAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
+    private async Task<bool> PollStartupAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
     {
         await AwaitInitialDelayAsync(probe, run, ct);
-        var (tracker, countedAt, notRun) = (new HealthTracker(probe.Timing, run.StartedAt), agent.Now, 0);
+        var (tracker, countedAt, errors) = (new HealthTracker(probe.Timing, run.StartedAt), agent.Now, 0);
         while (true)
         {
             var result = await run.Probe(probe);
             if (result.IsSuccess == true)
                 return true;
-            if (result.IsSuccess is null && ++notRun == probe.Timing.Retries)
+            if (result.IsSuccess is null && ++errors == probe.Timing.Retries)
                 report(new ProbeChange(
                     ServiceOptions.Readiness, $"the startup probe could not be run: {result.Reason}"));
             if (result.IsSuccess == false && agent.Now - countedAt >= probe.Timing.Interval)
@@ -153,7 +153,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     {
         await AwaitInitialDelayAsync(probe, run, ct);
         var tracker = new HealthTracker(probe.Timing, run.StartedAt) { RequiredSuccesses = probe.Successes };
-        var (reported, reportedAt, reasonDelay, notRun) = ("", agent.Now, ReasonDelay, 0);
+        var (reported, reportedAt, reasonDelay, errors) = ("", agent.Now, ReasonDelay, 0);
         for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
         {
             if (!isFirst)
@@ -162,7 +162,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             if (result.IsSuccess is not { } isSuccess)
             {
                 // Report why the task does not become ready. A task that is ready or live keeps its status.
-                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded && ++notRun == probe.Timing.Retries)
+                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded && ++errors == probe.Timing.Retries)
                     report(new ProbeChange(kind, $"the probe could not be run: {result.Reason}"));
                 continue;
             }
@@ -182,8 +182,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     private static TimeSpan IntervalOf(
         ProbeOptions kind, TaskProbe probe, HealthTracker tracker, ContainerRun run, DateTimeOffset now)
     {
-        var isAwaited = kind == ServiceOptions.Readiness ? !tracker.HasSucceeded : tracker.IsInStartPeriod(now);
-        return isAwaited && tracker.Successes == 0
+        var isStarting = kind == ServiceOptions.Readiness ? !tracker.HasSucceeded : tracker.IsInStartPeriod(now);
+        return isStarting && tracker.Successes == 0
             ? FastIntervalOf(probe, now - run.StartedAt, run.ActivationWindow)
             : probe.Timing.Interval;
     }

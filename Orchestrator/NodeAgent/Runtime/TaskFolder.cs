@@ -16,24 +16,24 @@ public sealed record TaskFolder(
     public bool IsNoExec { get; init; }
 
     /// <summary>The files and folders that <c>stack deploy</c> has uploaded for relative bind mounts.</summary>
-    public ImmutableArray<HostedFile> Unpacked { get; init; } = [];
+    public ImmutableArray<MountedFile> Uploads { get; init; } = [];
 
     public string SecretsPath => System.IO.Path.Combine(Path, "secrets");
 
     public string ConfigsPath => System.IO.Path.Combine(Path, "configs");
 
     /// <summary>Secrets first, each kind in its order.</summary>
-    public IEnumerable<HostedFile> Files =>
+    public IEnumerable<MountedFile> Files =>
     [
-        .. Secrets.Select(item => Hosted(item, SecretsPath, SecretsTarget)),
-        .. Configs.Select(item => Hosted(item, ConfigsPath, "/")),
-        .. Unpacked,
+        .. Secrets.Select(item => FileOf(item, SecretsPath, SecretsTarget)),
+        .. Configs.Select(item => FileOf(item, ConfigsPath, "/")),
+        .. Uploads,
     ];
 
     /// <summary>Sets <see cref="IsNoExec"/>. The files must exist.</summary>
     public TaskFolder DetectNoExec() => this with
     {
-        IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.Program, LibC.X_OK) != 0),
+        IsNoExec = Files.Any(file => file.IsExecutable && LibC.access(file.ExecutablePath, LibC.X_OK) != 0),
     };
 
     /// <summary>For a task that runs as a host process: lifts <c>noexec</c> from this folder by a bind mount onto
@@ -82,18 +82,18 @@ public sealed record TaskFolder(
     }
 
     /// <summary>The file's path below the folder mirrors its target, so that a process task can find it.</summary>
-    private static HostedFile Hosted(FileReference reference, string folder, string start)
+    private static MountedFile FileOf(FileReference reference, string folder, string targetBase)
     {
-        var target = System.IO.Path.GetFullPath(reference.Target, start);
+        var target = System.IO.Path.GetFullPath(reference.Target, targetBase);
         var below = System.IO.Path.GetFullPath(reference.Target, "/");
-        return new HostedFile(folder + below, target, (reference.Mode & ExecuteBits) != 0);
+        return new MountedFile(folder + below, target, (reference.Mode & ExecuteBits) != 0);
     }
 }
 
 /// <param name="Path">on this host</param>
 /// <param name="Target">in a container</param>
-public sealed record HostedFile(string Path, string Target, bool IsExecutable)
+public sealed record MountedFile(string Path, string Target, bool IsExecutable)
 {
     /// <summary>The file on which <c>noexec</c> is tested. For a folder: one of its executable files.</summary>
-    public string Program { get; init; } = Path;
+    public string ExecutablePath { get; init; } = Path;
 }

@@ -20,11 +20,11 @@ internal static class VolumeIdentityFile
     private const int BytesPerVolume = 32;
 
     /// <returns>null if the file is missing, unreadable or damaged</returns>
-    public static VolumeIdentity? Read(string? data)
+    public static VolumeIdentity? Read(string? dataDir)
     {
         try
         {
-            return PathOf(data) is { } path && File.Exists(path) ? Parse(File.ReadAllText(path)) : null;
+            return PathOf(dataDir) is { } path && File.Exists(path) ? Parse(File.ReadAllText(path)) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -33,9 +33,9 @@ internal static class VolumeIdentityFile
     }
 
     /// <returns>false if the stored identity was not replaced</returns>
-    public static bool Update(string data, VolumeIdentity identity)
+    public static bool Update(string dataDir, VolumeIdentity identity)
     {
-        if (PathOf(data) is not { } path || !identity.Replaces(Read(data)))
+        if (PathOf(dataDir) is not { } path || !identity.MayOverwrite(Read(dataDir)))
             return false;
         DurableFile.Replace(path, Encoding.UTF8.GetBytes(Format(identity)));
         return true;
@@ -51,8 +51,8 @@ internal static class VolumeIdentityFile
         return [.. volumes];
     }
 
-    private static string? PathOf(string? data) =>
-        Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
+    private static string? PathOf(string? dataDir) =>
+        Path.GetFileName(dataDir) == "_data" ? Path.Combine(Path.GetDirectoryName(dataDir)!, Name) : null;
 
     /// <summary>One field per line, then the identity of the volume that replaced this one, then the fork (the restored
     /// cluster that issued the identity). Version 0.4 ignores the last two.</summary>

@@ -14,13 +14,13 @@ namespace Orchestrator.NodeAgent.Runtime;
 internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntry> entries)
 {
     /// <summary>The manifest file in the volume: the last upload's digest, then a fingerprint for each entry.</summary>
-    private const string RecordName = UploadNames.Record;
+    private const string ManifestName = UploadNames.Record;
 
     /// <summary>Replaces the digest while entries of two uploads may be present.</summary>
     private const string Incomplete = "incomplete";
 
     private const int MaxDepth = 64;
-    private const UnixFileMode RecordMode = (UnixFileMode)0b110_100_100;
+    private const UnixFileMode ManifestMode = (UnixFileMode)0b110_100_100;
 
     private readonly string _digest = Hash(Encoding.UTF8.GetBytes(string.Concat(entries.Select(VersionOf))));
 
@@ -31,32 +31,32 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
     /// <returns>false if the volume has data, or a task writes to an outdated file or mounts a removed entry</returns>
     public bool Apply(uint user, uint group)
     {
-        var record = ReadRecord();
-        if (record[0] == _digest)
+        var manifest = ReadManifest();
+        if (manifest[0] == _digest)
             return true;
-        if (FindUploaded(record) is not { } present)
+        if (FindUploaded(manifest) is not { } present)
             return false;
         var writer = new BundleWriter(directory, user, group);
         // Rewrite only the entries that differ: a running task may have an unchanged file open.
         var outdated = present.ExceptBy(entries.Select(VersionOf), VersionOf).ToList();
         if (!outdated.TrueForAll(entry => entry.Kind == BundleKind.Folder || writer.IsUntouched(entry)))
             return false;
-        var dropped = outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse().ToList();
-        if (dropped.Exists(entry => Mounted.Contains(entry.Name)))
+        var removed = outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse().ToList();
+        if (removed.Exists(entry => Mounted.Contains(entry.Name)))
             return false;
-        WriteRecord(writer, Incomplete, present.Concat(entries));
-        var isComplete = WriteChanges(writer, present, outdated, dropped);
+        WriteManifest(writer, Incomplete, present.Concat(entries));
+        var isComplete = WriteChanges(writer, present, outdated, removed);
         if (isComplete)
-            WriteRecord(writer, _digest, entries);
+            WriteManifest(writer, _digest, entries);
         return isComplete;
     }
 
     /// <returns>false if a running task prevented one of the changes</returns>
     private bool WriteChanges(
-        BundleWriter writer, List<BundleEntry> present, List<BundleEntry> outdated, List<BundleEntry> dropped)
+        BundleWriter writer, List<BundleEntry> present, List<BundleEntry> outdated, List<BundleEntry> removed)
     {
         var isComplete = true;
-        foreach (var entry in dropped)
+        foreach (var entry in removed)
             isComplete &= writer.TryDelete(entry);
         var replaced = outdated.ToDictionary(KeyOf);
         foreach (var entry in entries.ExceptBy(present.Select(VersionOf), VersionOf))
@@ -76,25 +76,25 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
 
     private static string VersionOf(BundleEntry entry) => $"{Fingerprint(entry)}{(int)entry.Mode}";
 
-    private string[] ReadRecord()
+    private string[] ReadManifest()
     {
         using var root = VolumeEntry.OpenRoot(directory);
-        using var file = root.Open(RecordName);
+        using var file = root.Open(ManifestName);
         return file is { IsFile: true } && ReadContent(file) is { } content
             ? Encoding.UTF8.GetString(content).Split('\n')
             : [""];
     }
 
-    private static void WriteRecord(BundleWriter writer, string digest, IEnumerable<BundleEntry> listed)
+    private static void WriteManifest(BundleWriter writer, string digest, IEnumerable<BundleEntry> listed)
     {
         var lines = listed.Where(entry => entry.Name.Length > 0).Select(Fingerprint).Distinct().Prepend(digest);
-        writer.Write(new(RecordName, BundleKind.Regular, RecordMode, Encoding.UTF8.GetBytes(string.Join('\n', lines))));
+        writer.Write(new(ManifestName, BundleKind.Regular, ManifestMode, Encoding.UTF8.GetBytes(string.Join('\n', lines))));
     }
 
     /// <returns>the entries of the last upload; null if a task has added, changed or deleted a file</returns>
-    private List<BundleEntry>? FindUploaded(string[] record)
+    private List<BundleEntry>? FindUploaded(string[] manifest)
     {
-        var known = record.Skip(1).ToHashSet(StringComparer.Ordinal);
+        var known = manifest.Skip(1).ToHashSet(StringComparer.Ordinal);
         var found = new List<BundleEntry>();
         var (count, bytes) = (0, 0);
         using var root = VolumeEntry.OpenRoot(directory);
@@ -109,7 +109,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
             else if (entry.Kind != BundleKind.Folder) // engines create folders as mount points
                 return null;
         }
-        return record[0] == Incomplete || found.Count == known.Count ? found : null;
+        return manifest[0] == Incomplete || found.Count == known.Count ? found : null;
     }
 
     /// <returns>null for each entry that no upload can have</returns>
@@ -118,7 +118,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         foreach (var path in Directory.EnumerateFileSystemEntries(folder.HandlePath))
         {
             var name = prefix + Path.GetFileName(path);
-            if (name is RecordName or BundleWriter.StagingName)
+            if (name is ManifestName or BundleWriter.StagingName)
                 continue;
             using var child = folder.Open(Path.GetFileName(path));
             if (child is { IsDirectory: true } && depth < MaxDepth)

@@ -23,7 +23,7 @@ internal static class OutputRedaction
         try
         {
             var context = await ProbedCommand.ContextAsync(agent, task, ct);
-            return Redact(line, agent.Files.SecretsOf(TemplateExpander.Expand(container, context), context));
+            return Redact(line, agent.Files.ValuesToRedact(TemplateExpander.Expand(container, context), context));
         }
         catch (Exception e) when (e is RuntimeException or TemplateException)
         {

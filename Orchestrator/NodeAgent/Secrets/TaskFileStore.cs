@@ -127,8 +127,8 @@ internal sealed class TaskFileStore(string root)
         }
     }
 
-    /// <inheritdoc cref="Require"/>
-    public void RequireAccount(Assignment task)
+    /// <inheritdoc cref="VerifyFiles"/>
+    public void VerifyAccount(Assignment task)
     {
         if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels).Length > 0
             && !Directory.Exists(AccountFolderOf(task.TaskId)))
@@ -152,7 +152,7 @@ internal sealed class TaskFileStore(string root)
         if (Directory.Exists(folder.Path))
             return folder.DetectNoExec();
         var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
-        var context = task with { Lookups = TextsOf(container, secrets, configs) };
+        var context = task with { Lookups = LookupsOf(container, secrets, configs) };
         Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Render(file, context)))]);
         return folder.DetectNoExec();
     }
@@ -198,7 +198,7 @@ internal sealed class TaskFileStore(string root)
     public ImmutableArray<VariableSource> VariablesOf(ContainerSpec container, TemplateContext task)
     {
         var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
-        var context = task with { Lookups = TextsOf(container, secrets, configs) };
+        var context = task with { Lookups = LookupsOf(container, secrets, configs) };
         return [.. Variables("config", configs), .. Variables("secret", secrets)];
 
         // A template can include a secret.
@@ -210,7 +210,7 @@ internal sealed class TaskFileStore(string root)
 
     /// <summary>Values to redact from the output of a container with variables from secrets or configs.</summary>
     /// <inheritdoc cref="VariablesOf"/>
-    public IEnumerable<string> SecretsOf(ContainerSpec container, TemplateContext task) =>
+    public IEnumerable<string> ValuesToRedact(ContainerSpec container, TemplateContext task) =>
         VariablesOf(container, task).Where(variable => variable.IsSecret).Select(variable => variable.Data)
             // A template may have included any of these.
             .Concat(SecretContents(container, task.TaskId).Select(file => file.Content.Data))
@@ -228,7 +228,7 @@ internal sealed class TaskFileStore(string root)
 
     /// <summary>Call before a start: Docker would mount empty directories in place of missing secrets.</summary>
     /// <exception cref="RuntimeException">Rejected: the host has restarted since they were written</exception>
-    public void Require(TaskId task, ContainerSpec container, string nameInPod = "")
+    public void VerifyFiles(TaskId task, ContainerSpec container, string nameInPod = "")
     {
         var hasFiles = !container.Secrets.Concat(container.Configs).All(file => file.IsVariable() || file.IsUpload());
         var lacksUploads = container.HasUploads() && !UploadsOf(task, container, nameInPod).Exists;
@@ -334,7 +334,7 @@ internal sealed class TaskFileStore(string root)
         return Reject($"cannot store {subject}: {failure.Text}");
     }
 
-    private static TemplateLookups TextsOf(
+    private static TemplateLookups LookupsOf(
         ContainerSpec container, ImmutableArray<ReceivedFile> secrets, ImmutableArray<ReceivedFile> configs) => new()
     {
         Variable = name => ValueOf(container.Env, name),

@@ -40,17 +40,17 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
     /// <summary>The read-only mounts.</summary>
     public TaskFolder Mounts() => new TaskFolder(path, [], [])
     {
-        Unpacked = [.. Secrets.Where(secret => container.VolumeFor(secret) is null).Select(Hosted)],
+        Uploads = [.. Secrets.Where(secret => container.VolumeFor(secret) is null).Select(Hosted)],
     }.DetectNoExec();
 
-    private HostedFile Hosted(FileReference secret)
+    private MountedFile Hosted(FileReference secret)
     {
         var root = Path.Join(path, NameOf(secret));
         var program = EntriesOf(secret).Find(
             entry => entry.Kind == BundleKind.Regular && entry.Mode.HasFlag(UnixFileMode.UserExecute));
-        return new HostedFile(root, secret.UploadTarget(), IsExecutable: program is not null)
+        return new MountedFile(root, secret.UploadTarget(), IsExecutable: program is not null)
         {
-            Program = Path.Join(root, program?.Name),
+            ExecutablePath = Path.Join(root, program?.Name),
         };
     }
 

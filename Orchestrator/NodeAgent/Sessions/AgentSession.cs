@@ -36,9 +36,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     public void Wake() => _sendSignal.Set();
 
     /// <summary>Returns when the managers remove this node. Any other end of the session throws.</summary>
-    /// <param name="end">detects an HTTP/2 call that hangs after the send loop has ended</param>
+    /// <param name="watchdog">detects an HTTP/2 call that hangs after the send loop has ended</param>
     /// <exception cref="SessionException">the manager refused, ended the session or lost a frame</exception>
-    public async Task RunAsync(ManagerConnection connection, CallWatchdog end, CancellationToken ct)
+    public async Task RunAsync(ManagerConnection connection, CallWatchdog watchdog, CancellationToken ct)
     {
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
@@ -52,7 +52,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         {
             using var response = await connection.OpenAsync(
                 ClusterPaths.Session,
-                (stream, unread) => sending = end.WatchBodyAsync(PushContent.WriteBodyAsync(
+                (stream, unread) => sending = watchdog.WatchBodyAsync(PushContent.WriteBodyAsync(
                     ended => SendLoopAsync(stream, ended), receiving, unread, session.Token)),
                 EndAsync,
                 handshake.Token);
@@ -91,7 +91,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         if (context.Roster.IsStale(settings))
             throw new SessionException($"the manager was leader in term {settings.Term}, but this node knows a leader "
                 + $"in term {context.Roster.Settings.Term}") { Leader = "" };
-        context.Roster.Succeeded();
+        context.Roster.RecordSuccess();
         context.Status.Connected();
         Apply(settings);
         if (settings.Term > 0)

@@ -75,7 +75,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     public void Suggest(string manager) => Volatile.Write(ref _suggested, manager);
 
     /// <summary>Records that the current manager accepted the session.</summary>
-    public void Succeeded()
+    public void RecordSuccess()
     {
         _hasSession = true;
         Volatile.Write(ref _suggested, null);
@@ -86,9 +86,9 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         (_redirect, _failures, _electionAttempts) = ("", 0, 0);
     }
 
-    /// <summary>Records that the current manager is not the leader. Call <see cref="Failed"/> next.</summary>
+    /// <summary>Records that the current manager is not the leader. Call <see cref="RecordFailure"/> next.</summary>
     /// <param name="leader">the leader's <c>ip:port</c> according to that manager; empty if unknown</param>
-    public void Redirected(string leader)
+    public void RecordRedirect(string leader)
     {
         _redirect = leader;
         _electionAttempts = _order.Count + 1;
@@ -99,7 +99,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// moves to the next manager. The delay grows with each full round.
     /// </summary>
     /// <returns>the delay before the next attempt</returns>
-    public TimeSpan Failed(double random)
+    public TimeSpan RecordFailure(double random)
     {
         var (tried, wasTryOnce, leader) = (Current, _tryOnce is not null, _redirect);
         Volatile.Write(ref _tryOnce, null);
@@ -117,7 +117,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
             return TimeSpan.Zero;
         }
         _failures++;
-        var delay = (Backoff with { Cap = Cap }).Delay(Math.Max(1, _failures / Math.Max(1, _order.Count)), random);
+        var delay = (Backoff with { Cap = MaxDelay }).Delay(Math.Max(1, _failures / Math.Max(1, _order.Count)), random);
         if (_electionAttempts == 0)
             return delay;
         _electionAttempts--;
@@ -126,6 +126,6 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     }
 
     /// <summary>A recovered manager waits only a few heartbeats for its nodes, so the backoff is capped.</summary>
-    private TimeSpan Cap =>
+    private TimeSpan MaxDelay =>
         TimeSpan.FromTicks(Math.Clamp(Settings.HeartbeatPeriod.Ticks, MinCap.Ticks, Backoff.Cap.Ticks));
 }

@@ -76,7 +76,7 @@ internal sealed partial class SessionLoop : IDisposable
         while (!await TryRunSessionAsync(ct))
         {
             _agent.Network.OnSessionLost();
-            await Task.Delay(_context.Roster.Failed(_agent.Randomness.Next()), _agent.Clock, ct);
+            await Task.Delay(_context.Roster.RecordFailure(_agent.Randomness.Next()), _agent.Clock, ct);
         }
         _isRemoved = true;
         LogRemoved();
@@ -112,7 +112,7 @@ internal sealed partial class SessionLoop : IDisposable
             // A failure during shutdown is not reported.
             ct.ThrowIfCancellationRequested();
             if (e is SessionException { Leader: { } leader })
-                _context.Roster.Redirected(leader);
+                _context.Roster.RecordRedirect(leader);
             ReportFailure(manager, PeerException.FindIn(e)?.Message ?? e.Message, e as SessionException);
             Failed(e);
             if (!IsExpected(e))

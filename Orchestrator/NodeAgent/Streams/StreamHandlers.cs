@@ -33,7 +33,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
         ResticStreamRequest { Operation: ResticOperation.BackUpStopped, Volume: { } volume } restic => (stream, ct) =>
-            runners.StoppedReads.RunAsync(volume.EngineName, stop => _restic.ServeAsync(restic, stream, stop), ct),
+            runners.VolumeReads.RunAsync(volume.EngineName, stop => _restic.ServeAsync(restic, stream, stop), ct),
         ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
         VolumeTransferStreamRequest transfer => _transfers.For(transfer),
         AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>

@@ -24,7 +24,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     public Action RenewalsNeeded { get; set; } = static () => { };
 
     /// <summary>Without a lease, keeps exclusive tasks Ready. Apply the result, then <see cref="Check"/>.</summary>
-    public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(MustRun) || !_held.IsEmpty
+    public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(IsExclusiveToRun) || !_held.IsEmpty
         ? set with { Put = [.. set.Put.Select(Hold)] }
         : set;
 
@@ -43,7 +43,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private Assignment Hold(Assignment assigned)
     {
         _held.TryRemove(assigned.TaskId, out _);
-        if (!MustRun(assigned) || assigned.StoredStatus.State.IsTerminal() || !lease.IsExpired)
+        if (!IsExclusiveToRun(assigned) || assigned.StoredStatus.State.IsTerminal() || !lease.IsExpired)
             return assigned;
         _held[assigned.TaskId] = assigned;
         return assigned with { Desired = TaskState.Ready };
@@ -55,7 +55,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         while (true)
         {
             files.Save(runners.All().Select(runner => runner.View.Task));
-            var running = runners.All().Where(runner => IsExclusive(runner.View.Task)).ToArray();
+            var running = runners.All().Where(runner => NeedsLease(runner.View.Task)).ToArray();
             if (lease.SetNeeded(running.Length > 0 || !_held.IsEmpty))
                 RenewalsNeeded();
             if (running.Length > 0 && lease.IsExpired)
@@ -72,14 +72,14 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     }
 
     /// <summary>The task is exclusive and may be running, and is neither deleted (dropped) nor fenced yet.</summary>
-    private static bool IsExclusive(TaskRecord task) => task is { Dropped: false, Fenced.Length: 0 }
+    private static bool NeedsLease(TaskRecord task) => task is { Dropped: false, Fenced.Length: 0 }
         && !task.Status.State.IsTerminal()
         // After a crash, the saved state may lag behind the actual state.
-        && (MustRun(task.Assignment)
+        && (IsExclusiveToRun(task.Assignment)
             || (task.Status.State >= TaskState.Starting
                 && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels)));
 
-    private static bool MustRun(Assignment assigned) =>
+    private static bool IsExclusiveToRun(Assignment assigned) =>
         assigned.Desired is > TaskState.Ready and <= TaskState.Complete
         && ServiceOptions.Exclusive.Read(assigned.ServiceLabels);
 

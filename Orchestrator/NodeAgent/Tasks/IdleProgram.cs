@@ -22,7 +22,7 @@ internal static class IdleProgram
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
         var folder = files.PrepareProgram(task, Target, program);
         var all = mounted ?? folder with { Configs = [] };
-        all = all with { Unpacked = [.. mounted?.Unpacked ?? [], .. folder.Files] };
+        all = all with { Uploads = [.. mounted?.Uploads ?? [], .. folder.Files] };
         return (container with { Command = [Target], Args = [] }, all.DetectNoExec());
     }
 }

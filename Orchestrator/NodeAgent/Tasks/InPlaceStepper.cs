@@ -41,9 +41,9 @@ internal static class InPlaceStepper
         if (found.Container is { Interruption: not null, StartedAt: null })
             return null;
         if (IsSuspended(task))
-            return Suspend(task, found, now);
+            return WhileSuspended(task, found, now);
         if (task.RestartAt is { } due)
-            return Restart(task, due, now);
+            return RestartWhenDue(task, due, now);
         return AfterFailure(task, found, main, now);
     }
 
@@ -80,7 +80,7 @@ internal static class InPlaceStepper
     private static bool IsSuspended(TaskRecord task) =>
         task.Status.Suspension is { Phase: not SuspensionPhase.Resumed };
 
-    private static Step Suspend(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    private static Step WhileSuspended(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var progress = task.Status.Suspension!;
         var isRunning = (seen.PodContainers ?? []).Append(seen.Container)
@@ -88,7 +88,7 @@ internal static class InPlaceStepper
         // The suspension's time limit does not shorten the grace period: a database must be able to shut down cleanly.
         if (isRunning && progress.Phase == SuspensionPhase.Stopping)
             return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();
-        var deadline = DeadlineOf(task, progress, now);
+        var deadline = ResumeTimeOf(task, progress, now);
         if (isRunning || deadline <= now)
             return Enter(SuspensionPhase.Resumed, RestartingError) with { RestartAt = now };
         return progress.Phase == SuspensionPhase.Stopping
@@ -109,7 +109,7 @@ internal static class InPlaceStepper
     }
 
     /// <returns>null for an exclusive task (never two per replica), which must not resume without a manager</returns>
-    private static DateTimeOffset? DeadlineOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
+    private static DateTimeOffset? ResumeTimeOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
     {
         if (task.Assignment.Suspension is not { } requested)
             return now;
@@ -119,11 +119,11 @@ internal static class InPlaceStepper
         return now < progress.Since ? now : progress.Since + requested.Limit;
     }
 
-    private static Step Restart(TaskRecord task, DateTimeOffset due, DateTimeOffset now)
+    private static Step RestartWhenDue(TaskRecord task, DateTimeOffset due, DateTimeOffset now)
     {
         if (IsExclusive(task) && task.Assignment.Desired <= TaskState.Ready)
             return new Step.Wait(null);
-        return due > now && due <= now + PodProgress.Restart.Cap ? new Step.Wait(due) : new RestartTask();
+        return due > now && due <= now + PodProgress.RestartBackoff.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
     private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step main, DateTimeOffset now)
@@ -141,7 +141,7 @@ internal static class InPlaceStepper
         if (ended.Interruption is not null && !task.Unhealthy)
             return new Step.Report(Restarting(task, now).WithError(RestartingError) with { Container = end.Container })
             {
-                RestartAt = now + PodProgress.Restart.Delay(1, random: 0),
+                RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0),
             };
         return ScheduleRestart(task, ended, end, now);
     }
@@ -160,7 +160,7 @@ internal static class InPlaceStepper
         };
         return new Step.Report(status)
         {
-            RestartAt = now + PodProgress.Restart.Delay(shortRuns, random: 0), ShortRuns = shortRuns,
+            RestartAt = now + PodProgress.RestartBackoff.Delay(shortRuns, random: 0), ShortRuns = shortRuns,
         };
     }
 

@@ -23,34 +23,34 @@ public sealed record LongRequests
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
     /// <returns>null if the ordinary drain applies</returns>
-    internal static Step? Next(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    internal static Step? Next(TaskRecord task, InspectResult.Seen inspected, DateTimeOffset now)
     {
         if (task.DrainingSince is not { } since)
             return null;
         if (task.Status.AwaitsLongRequest)
-            return AwaitRequests(task, seen, since, now);
+            return AwaitRequests(task, inspected, since, now);
         // Phase 3 begins by waiting until all nodes know that the task has left load balancing again.
         if (task.LongRequests is not null && now >= since && now < since + TaskStepper.PropagationDelay)
             return new Step.Wait(since + TaskStepper.PropagationDelay);
         var firstDrain = task.LongRequests?.Since ?? since;
-        var hasSlowRequest = !seen.Requests.IsEmpty && now - since >= Threshold;
+        var hasSlowRequest = !inspected.Requests.IsEmpty && now - since >= Threshold;
         // Near the end of the grace period, rejoining and leaving again would take longer than waiting.
         if (!hasSlowRequest || now + Threshold > firstDrain + task.Grace)
             return null;
-        var awaited = new LongRequests { Since = firstDrain, Peers = seen.Requests };
+        var awaited = new LongRequests { Since = firstDrain, Peers = inspected.Requests };
         return Report(task, isAwaiting: true, now) with { LongRequests = awaited };
     }
 
     /// <summary>Phase 2: polls the slow requests' connections. A backward clock step also ends the phase.</summary>
     private static Step AwaitRequests(
-        TaskRecord task, InspectResult.Seen seen, DateTimeOffset since, DateTimeOffset now)
+        TaskRecord task, InspectResult.Seen inspected, DateTimeOffset since, DateTimeOffset now)
     {
-        var haveRequestsEnded = seen.ProbedAt is not null && !seen.IsActive;
+        var haveRequestsEnded = inspected.ProbedAt is not null && !inspected.IsActive;
         if (now < since || now >= since + task.Grace || haveRequestsEnded)
             return Report(task, isAwaiting: false, now) with { DrainingSince = now };
-        return seen.ProbedAt + PollInterval is { } next && next > now
+        return inspected.ProbedAt + PollInterval is { } next && next > now
             ? new Step.Wait(next) { IsWatching = true }
-            : new Step.Drain(seen.Container, now, OnlyUnserved: true)
+            : new Step.Drain(inspected.Container, now, OnlyUnserved: true)
             {
                 OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],
             };

@@ -15,14 +15,14 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
     private readonly ConcurrentDictionary<TaskId, TaskId> _replacementOf = new();
-    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _withoutRunner = [];
-    private readonly Dictionary<TaskRunner, Task> _work = [];
+    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed = [];
+    private readonly Dictionary<TaskRunner, Task> _loops = [];
     private readonly Signal _emptied = new(agent.Clock);
     private readonly CancellationTokenSource _stop = new();
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
     private BackupReads? _backupReads;
-    private bool _listed;
-    private volatile bool _anyTaskShares;
+    private bool _hasListing;
+    private volatile bool _hasSharing;
 
     /// <summary>Completes unless another host (a cloned VM) has this node's ID. Restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
@@ -30,7 +30,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     public TaskScratch Scratch => calls.Scratch;
 
     /// <summary>The backups that are reading the volumes of stopped tasks.</summary>
-    public BackupReads StoppedReads => LazyInitializer.EnsureInitialized(ref _backupReads, () => new(Records));
+    public BackupReads VolumeReads => LazyInitializer.EnsureInitialized(ref _backupReads, () => new(Records));
 
     public TaskRunner? Find(TaskId task) => _runners.GetValueOrDefault(task);
 
@@ -43,9 +43,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         lock (_lock)
         {
-            _listed = found is not null;
+            _hasListing = found is not null;
             foreach (var containers in (found ?? []).GroupBy(container => container.TaskId))
-                _withoutRunner[containers.Key] = [.. containers];
+                _unclaimed[containers.Key] = [.. containers];
             foreach (var task in tasks)
                 Add(task.AfterRestart(), isFresh: true);
         }
@@ -73,7 +73,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         lock (_lock)
         {
-            _withoutRunner[container.TaskId] = [container];
+            _unclaimed[container.TaskId] = [container];
             var leftover = TaskRecord.Leftover(container.TaskId, isPod ? "" : container.ContainerId);
             if (Find(container.TaskId) is null)
                 Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isFresh: false);
@@ -92,7 +92,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             await _stop.CancelAsync();
             Task[] remaining;
             lock (_lock)
-                remaining = [.. _work.Values];
+                remaining = [.. _loops.Values];
             await Task.WhenAll(remaining);
         }
     }
@@ -105,13 +105,13 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     public void Dispose() => _stop.Dispose();
 
-    /// <param name="isFresh">whether the container listing in <see cref="_withoutRunner"/> is current</param>
+    /// <param name="isFresh">whether the container listing in <see cref="_unclaimed"/> is current</param>
     private TaskRecord Add(TaskRecord task, bool isFresh)
     {
         ImmutableArray<ContainerObservation>? listed = null; // unknown without a listing
-        if (_withoutRunner.Remove(task.TaskId, out var found))
+        if (_unclaimed.Remove(task.TaskId, out var found))
             listed = found;
-        else if (_listed)
+        else if (_hasListing)
             listed = ImmutableArray<ContainerObservation>.Empty;
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot };
@@ -119,20 +119,20 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (listed?.Any(task.IsMain) == false && Interruptions.NeedsCheck(task, null))
             listed = null;
         isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
-        var view = TaskProgress.NewView(task, listed, isFresh);
-        _anyTaskShares |= !task.Assignment.Shared.IsEmpty;
+        var view = TaskProgress.Initial(task, listed, isFresh);
+        _hasSharing |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
             ReasonToWait = ReasonToWait, BeforeRestart = BeforeRestartAsync,
         };
         _runners[task.TaskId] = runner;
         if (!_stop.IsCancellationRequested)
-            _work[runner] = WorkAsync(runner, _stop.Token);
+            _loops[runner] = RunLoopAsync(runner, _stop.Token);
         events.Changed();
         return view.Task;
     }
 
-    private async Task WorkAsync(TaskRunner runner, CancellationToken ct)
+    private async Task RunLoopAsync(TaskRunner runner, CancellationToken ct)
     {
         // Yield, so that the caller does not run the first steps.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
@@ -170,7 +170,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             agent.Files.Remove(task);
             StartReplacement(task);
         }
-        if (status.State != TaskState.Running || !_anyTaskShares)
+        if (status.State != TaskState.Running || !_hasSharing)
             return;
         foreach (var runner in All())
             if (runner.View.Task.Assignment.Shared.Any(shared => shared.TaskId == task))
@@ -196,10 +196,10 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         await CloneCheck.WaitAsync(ct);
         // Without a pause container, the task gets a new network namespace, so tasks that joined the old one must stop.
-        foreach (var runner in _anyTaskShares && !task.IsPod ? All() : [])
+        foreach (var runner in _hasSharing && !task.IsPod ? All() : [])
             if (LosesNetwork(runner.View, task.TaskId))
                 runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
-        await StoppedReads.CancelAsync(task.Assignment, ct);
+        await VolumeReads.CancelAsync(task.Assignment, ct);
     }
 
     private static bool LosesNetwork(TaskAndContainer view, TaskId owner) =>
@@ -214,7 +214,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         lock (_lock)
         {
             _runners.TryRemove(KeyValuePair.Create(runner.TaskId, runner));
-            _work.Remove(runner);
+            _loops.Remove(runner);
             _replacementOf.TryRemove(runner.TaskId, out _);
         }
         events.Changed();

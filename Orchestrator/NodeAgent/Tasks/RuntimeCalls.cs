@@ -217,8 +217,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     /// <returns>a notice for the task, or empty</returns>
     private async Task<string> BeforeStartAsync(Assignment task, PodContainer? podContainer, CancellationToken ct)
     {
-        agent.Files.Require(task.TaskId, task.Template.Container, podContainer?.Name ?? "");
-        agent.Files.RequireAccount(task);
+        agent.Files.VerifyFiles(task.TaskId, task.Template.Container, podContainer?.Name ?? "");
+        agent.Files.VerifyAccount(task);
         var notice = await Populator.ApplyAsync(task, podContainer?.Name ?? "", ct);
         if (task.Template.Container.Mounts.Any(PodFeatures.IsScratch))
             await Scratch.CreateAsync(

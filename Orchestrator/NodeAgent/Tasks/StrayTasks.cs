@@ -9,11 +9,11 @@ internal static class StrayTasks
     /// <summary>Whether the task needs exclusive write access, and a stray task of its slot may still run.</summary>
     /// <param name="others">the tasks of the node</param>
     public static bool BlockStart(IEnumerable<TaskAndContainer> others, Assignment task) =>
-        WritableMounts.NeedSingleWriter(task.Template, null) && others.Any(other => MayRun(other)
+        WritableMounts.NeedSingleWriter(task.Template, null) && others.Any(other => IsStrayAndMayRun(other)
             && other.Task.Assignment.Namespace == task.Namespace
             && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
 
-    private static bool MayRun(TaskAndContainer other)
+    private static bool IsStrayAndMayRun(TaskAndContainer other)
     {
         var (task, inspection) = other;
         var hasEnded = task.Status.State.IsTerminal();

@@ -16,15 +16,15 @@ public sealed record TaskAndContainer(TaskRecord Task, InspectResult Seen);
 /// </summary>
 public static class TaskProgress
 {
-    private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
 
     /// <summary>The maximum retry delay. A later retry time means that the host's clock was set back.</summary>
-    public static TimeSpan MaxBackoff => Retry.Cap;
+    public static TimeSpan MaxBackoff => RetryBackoff.Cap;
 
     /// <summary>Builds the initial state of a new task, or of a task restored after an agent restart.</summary>
     /// <param name="listed">containers with the task's labels; null if no listing is available</param>
     /// <param name="isFresh">whether the listing is current; a stale one gives the container ID only</param>
-    public static TaskAndContainer NewView(TaskRecord task, ImmutableArray<ContainerObservation>? listed, bool isFresh)
+    public static TaskAndContainer Initial(TaskRecord task, ImmutableArray<ContainerObservation>? listed, bool isFresh)
     {
         if (listed is not { } containers)
             return new TaskAndContainer(task, InspectResult.Unknown);
@@ -77,7 +77,7 @@ public static class TaskProgress
     public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found)
     {
         if (call is ScanPorts scan)
-            return PortDetector.After(view, scan, found?.Listening ?? []);
+            return PortDetector.WithScanResult(view, scan, found?.Listening ?? []);
         if (call is Step.Probe probe)
             return view.Seen is InspectResult.Seen seen
                 ? view with { Seen = seen with { ProbedAt = probe.At, IsActive = found is not null } }
@@ -140,7 +140,7 @@ public static class TaskProgress
         var task = view.Task with
         {
             Failures = failures,
-            RetryAt = moment.Now + Retry.Delay(failures, moment.Random),
+            RetryAt = moment.Now + RetryBackoff.Delay(failures, moment.Random),
         };
         var blocksStart = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask
             && !task.Dropped;

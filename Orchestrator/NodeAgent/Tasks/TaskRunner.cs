@@ -20,11 +20,11 @@ internal sealed class TaskRunner(
     private TaskAndContainer _view = initial;
 
     // Each is null or cancels the running runtime call. EndWaits decides when.
-    private CancellationTokenSource? _preparing;
-    private CancellationTokenSource? _starting;
-    private CancellationTokenSource? _delayingFence;
+    private CancellationTokenSource? _abortOnShutdown;
+    private CancellationTokenSource? _abortOnEnd;
+    private CancellationTokenSource? _abortOnFence;
     private DateTimeOffset _inspectedAt;
-    private bool _hinted;
+    private bool _inspectionRequested;
 
     /// <summary>A retry was requested during the current call, so a Pending failure needs no backoff.</summary>
     private bool _retryRequested;
@@ -88,10 +88,10 @@ internal sealed class TaskRunner(
         task.Status.Suspension is not null && report.Status.State.IsTerminal();
 
     /// <summary>Requests an inspection, because a runtime event shows that the container may have changed.</summary>
-    public void Hint()
+    public void RequestInspection()
     {
         lock (_lock)
-            _hinted = true;
+            _inspectionRequested = true;
         _signal.Set();
     }
 
@@ -183,7 +183,7 @@ internal sealed class TaskRunner(
         finally
         {
             lock (_lock)
-                _preparing = _starting = _delayingFence = null;
+                _abortOnShutdown = _abortOnEnd = _abortOnFence = null;
         }
     }
 
@@ -201,15 +201,15 @@ internal sealed class TaskRunner(
         {
             _retryRequested = false;
             if (call is Step.Inspect or InspectPod)
-                (_hinted, _inspectedAt) = (false, agent.Now);
+                (_inspectionRequested, _inspectedAt) = (false, agent.Now);
             if (call is Step.Prepare or StopSidecar)
-                _preparing = abort;
+                _abortOnShutdown = abort;
             if (call is Step.Start or StartMember or RestartTask)
-                _starting = abort;
+                _abortOnEnd = abort;
             if (call is Step.Inspect or InspectPod or SuspendTask
                 || (call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task)))
-                _delayingFence = abort;
-            EndWaits();
+                _abortOnFence = abort;
+            EndObsoleteWaits();
             return _view.Task;
         }
     }
@@ -218,17 +218,17 @@ internal sealed class TaskRunner(
     {
         var now = agent.Now;
         var until = wait.Until;
-        bool hinted;
+        bool mustInspect;
         lock (_lock)
-            hinted = _hinted && (until is null || wait.IsWatching);
-        if (hinted && (now < _inspectedAt || now >= _inspectedAt + Debounce))
+            mustInspect = _inspectionRequested && (until is null || wait.IsWatching);
+        if (mustInspect && (now < _inspectedAt || now >= _inspectedAt + Debounce))
         {
             lock (_lock)
-                _hinted = false;
+                _inspectionRequested = false;
             Update(TaskProgress.Invalidate); // forgets the container's state, so that it is inspected again
             return;
         }
-        if (hinted && (until is null || until > _inspectedAt + Debounce))
+        if (mustInspect && (until is null || until > _inspectedAt + Debounce))
             until = _inspectedAt + Debounce;
         if (until is null)
             await _signal.WaitAsync(ct);
@@ -241,14 +241,14 @@ internal sealed class TaskRunner(
         lock (_lock)
         {
             _view = change(_view);
-            EndWaits();
+            EndObsoleteWaits();
         }
         events.Changed();
         _signal.Set();
     }
 
     /// <summary>Completes or cancels the waits that the current state has made obsolete. Requires the lock.</summary>
-    private void EndWaits()
+    private void EndObsoleteWaits()
     {
         var hasContainer = _view.Task.IsPod
             ? _view.Seen is InspectResult.Seen { Container.State: not ContainerState.Created }
@@ -257,12 +257,12 @@ internal sealed class TaskRunner(
             _hasContainer.TrySetResult();
         var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
         if (_view.Task.Dropped || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
-            _preparing?.CancelSoon();
+            _abortOnShutdown?.CancelSoon();
         // A queued start could otherwise happen after a replacement is already running on another node.
         if (isOver)
-            _starting?.CancelSoon();
+            _abortOnEnd?.CancelSoon();
         if (_view.Task.MustStopNow())
-            _delayingFence?.CancelSoon();
+            _abortOnFence?.CancelSoon();
     }
 
     /// <summary>Applies a locally observed change, and reports a new status to the managers.</summary>
@@ -273,7 +273,7 @@ internal sealed class TaskRunner(
         {
             before = _view;
             _view = after = change(before);
-            EndWaits();
+            EndObsoleteWaits();
         }
         if (ReferenceEquals(before.Task, after.Task))
             return;

@@ -191,43 +191,43 @@ public static class TaskStepper
             return LeaveLoadBalancing(task, now) ?? Stop(task) with { Unhealthy = true };
         if (running is { Pid: 0, StartedAt: null } && NeedsDetails(task))
             return Inspect(task);
-        var portProbe = PortProbe(task, seen, now);
-        if (portProbe is not null && seen.ProbedAt is null) // check once before reporting that the task waits
-            return portProbe;
+        var portCheck = PortCheck(task, seen, now);
+        if (portCheck is not null && seen.ProbedAt is null) // check once before reporting that the task waits
+            return portCheck;
         var awaitsReadiness = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
-        var state = running.Health == ContainerHealth.Starting || portProbe is not null || awaitsReadiness
+        var state = running.Health == ContainerHealth.Starting || portCheck is not null || awaitsReadiness
             ? TaskState.Starting
             : TaskState.Running;
         var known = task.Status;
         if (state < known.CurrentState) // a state never goes back
             return new Step.Wait(null);
-        var status = StatusOf(task, seen, state, MessageOf(state, awaitsReadiness, portProbe), portProbe, now);
+        var status = StatusOf(task, seen, state, MessageOf(state, awaitsReadiness, portCheck), portCheck, now);
         if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
             return new Step.Report(status);
-        if (portProbe is null)
-            return TaskMinReady.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);
+        if (portCheck is null)
+            return TaskMinReady.Limit(task, PortDetector.NextScan(task, seen, now) ?? new Step.Wait(null), now);
         var next = seen.ProbedAt!.Value + IntervalAfter(task, now - StartOf(task, running));
-        return next > now ? new Step.Wait(next) { IsWatching = true } : portProbe;
+        return next > now ? new Step.Wait(next) { IsWatching = true } : portCheck;
     }
 
     /// <summary>Port checks and probes need the PID and the start time, which a container listing lacks.</summary>
-    private static bool NeedsDetails(TaskRecord task) => task.IsStarting || PortDetector.IsActive(task)
+    private static bool NeedsDetails(TaskRecord task) => task.IsStarting || PortDetector.IsScanning(task)
         || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel);
 
-    private static string MessageOf(TaskState state, bool awaitsReadiness, Step.Probe? portProbe)
+    private static string MessageOf(TaskState state, bool awaitsReadiness, Step.Probe? portCheck)
     {
         if (state == TaskState.Running)
             return "started";
         if (awaitsReadiness)
             return "waiting for the readiness probe";
-        if (portProbe is null)
+        if (portCheck is null)
             return "waiting for the health check";
         return "waiting for the task to listen on port "
-            + string.Join(portProbe.OneIsEnough ? " or " : ", ", portProbe.Ports);
+            + string.Join(portCheck.OneIsEnough ? " or " : ", ", portCheck.Ports);
     }
 
     private static TaskStatus StatusOf(
-        TaskRecord task, InspectResult.Seen seen, TaskState state, string message, Step.Probe? portProbe,
+        TaskRecord task, InspectResult.Seen seen, TaskState state, string message, Step.Probe? portCheck,
         DateTimeOffset now)
     {
         var (running, known) = (seen.Container, task.Status);
@@ -249,7 +249,7 @@ public static class TaskStepper
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
         };
         // Load balancers send no new connections to a running task that has an error.
-        if (ReadinessError(task, portProbe) is { Length: > 0 } unready)
+        if (ReadinessError(task, portCheck) is { Length: > 0 } unready)
             status = status.WithError(unready, TaskError.Of(TaskErrorKind.NotReady));
         // The state of a restarted task cannot go back, so an error keeps it out of the load balancer.
         if (state < known.State)
@@ -286,7 +286,7 @@ public static class TaskStepper
     }
 
     /// <summary>A running task gets connections, so it should listen first. Null if no port is awaited.</summary>
-    private static Step.Probe? PortProbe(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    private static Step.Probe? PortCheck(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
         var age = now - StartOf(task, running);

@@ -15,12 +15,12 @@ internal sealed partial class Worker(
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ShutdownPoll = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan ReceiptTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(5);
 
     private readonly DuplicateStopper _duplicates = new(agent);
-    private readonly Signal _sweep = new(agent.Clock);
+    private readonly Signal _resync = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Worker");
-    private bool _isSynced;
+    private bool _hasAllAssignments;
 
     /// <summary>Called when the runtime does not list its containers.</summary>
     public Action ListFailed { get; init; } = static () => { };
@@ -46,7 +46,7 @@ internal sealed partial class Worker(
     {
         try
         {
-            await Task.WhenAll(runners.RunAsync(ct), WatchAsync(ct), SweepAsync(ct), _duplicates.RunAsync(ct));
+            await Task.WhenAll(runners.RunAsync(ct), WatchAsync(ct), ResyncAsync(ct), _duplicates.RunAsync(ct));
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
@@ -67,8 +67,8 @@ internal sealed partial class Worker(
         if (!set.Complete)
             return;
         agent.Files.RemoveAllExcept(runners.All().Select(runner => runner.TaskId));
-        Volatile.Write(ref _isSynced, true);
-        _sweep.Set();
+        Volatile.Write(ref _hasAllAssignments, true);
+        _resync.Set();
     }
 
     /// <summary>Stores received secrets and configs, and resumes the tasks that wait for them.</summary>
@@ -124,7 +124,7 @@ internal sealed partial class Worker(
     /// <exception cref="RuntimeException">the runtime does not respond; the tasks stop when it recovers</exception>
     public async Task StopAllAsync(CancellationToken ct)
     {
-        Volatile.Write(ref _isSynced, true);
+        Volatile.Write(ref _hasAllAssignments, true);
         foreach (var runner in runners.All())
             Drop(runner.TaskId);
         try
@@ -158,7 +158,7 @@ internal sealed partial class Worker(
             await Task.Delay(ShutdownPoll, agent.Clock, ct);
         }
         for (var start = agent.Clock.GetTimestamp();
-            !outbox.IsEmpty && agent.Clock.GetElapsedTime(start) < ReceiptTimeout;)
+            !outbox.IsEmpty && agent.Clock.GetElapsedTime(start) < AckTimeout;)
             await Task.Delay(ShutdownPoll, agent.Clock, ct);
     }
 
@@ -168,9 +168,9 @@ internal sealed partial class Worker(
         foreach (var runner in runners.All())
         {
             runner.Retry();
-            runner.Hint();
+            runner.RequestInspection();
         }
-        _sweep.Set();
+        _resync.Set();
     }
 
     public void Dispose() => runners.Dispose();
@@ -209,21 +209,21 @@ internal sealed partial class Worker(
     private void OnEvent(RuntimeEvent hint)
     {
         if (hint.ContainerId is null)
-            _sweep.Set();
+            _resync.Set();
         foreach (var runner in runners.All())
             if (hint.ContainerId is null || runner.View.Task.HasContainer(hint.ContainerId))
-                runner.Hint();
+                runner.RequestInspection();
     }
 
-    private async Task SweepAsync(CancellationToken ct)
+    private async Task ResyncAsync(CancellationToken ct)
     {
         while (true)
         {
-            await _sweep.WaitAsync(agent.Options.SweepInterval, ct);
+            await _resync.WaitAsync(agent.Options.SweepInterval, ct);
             try
             {
                 // Read before reconciling: only with a complete assignment set does every container get a runner.
-                var isSynced = Volatile.Read(ref _isSynced);
+                var isSynced = Volatile.Read(ref _hasAllAssignments);
                 Reconcile(await lister.ListAsync(ct));
                 if (isSynced)
                     await runners.Scratch.DeleteUnknownAsync(task => runners.Find(task) is not null, ct);
@@ -248,12 +248,12 @@ internal sealed partial class Worker(
             var byOwnership = containers[runner.TaskId]
                 .ToLookup(container => task.IsMain(container) || task.HasPodContainer(container));
             if (NeedsInspection(task, seen, byOwnership[true]))
-                runner.Hint();
+                runner.RequestInspection();
             duplicates.AddRange(byOwnership[false].Where(container => container.State == ContainerState.Running)
                 .Select(container => new DuplicateContainer(task, container.ContainerId)));
         }
         _duplicates.Update(duplicates.DrainToImmutable());
-        if (!Volatile.Read(ref _isSynced))
+        if (!Volatile.Read(ref _hasAllAssignments))
             return;
         foreach (var container in listed.Where(container => runners.Find(container.TaskId) is null))
         {

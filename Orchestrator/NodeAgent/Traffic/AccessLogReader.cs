@@ -98,9 +98,9 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
         {
             if (AccessLogFile.Open(directory, next) is not { } file)
                 continue;
-            var isUnrotated = (current?.Generation ?? -1) == generation && file.Generation == next;
+            var hasNotRotatedMeanwhile = (current?.Generation ?? -1) == generation && file.Generation == next;
             // A missing name in between is either a rotation in progress or a file that was removed by hand.
-            if (isUnrotated && (next == generation - 1 || generation < 0 || IsFarFromRotation(file)))
+            if (hasNotRotatedMeanwhile && (next == generation - 1 || generation < 0 || IsFarFromRotation(file)))
                 return file;
             file.Dispose();
             break;

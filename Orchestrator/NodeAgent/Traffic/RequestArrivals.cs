@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Traffic;
 internal sealed class RequestArrivals
 {
     /// <summary>The cumulative request counters of the last reading, by proxy process and service.</summary>
-    private Dictionary<(string Proxy, ServiceId Service), long> _admitted = [];
-    private string[] _instances = [];
+    private Dictionary<(string Proxy, ServiceId Service), long> _counters = [];
+    private string[] _knownProxies = [];
     private string[] _serving = [];
     private TimeSpan? _readAt;
 
@@ -16,16 +16,16 @@ internal sealed class RequestArrivals
     /// <returns>null for a running proxy's first reading, after its crash, and for a proxy of version 0.2</returns>
     public ImmutableArray<RequestSample>? Add(ImmutableArray<ProxyReport> reports, TimeSpan now)
     {
-        var (before, seconds) = (_admitted, (now - _readAt)?.TotalSeconds ?? 0);
+        var (before, seconds) = (_counters, (now - _readAt)?.TotalSeconds ?? 0);
         var rows = reports.SelectMany(report => report.Load?.Services ?? [], (proxy, load) => (proxy.Instance, load))
             .ToArray();
         // A proxy that the last reading lacks may be new, or may have counted for days and failed to respond once.
-        var hasBaseline = (reports.IsEmpty || seconds > 0) && rows.All(row => _instances.Contains(row.Instance));
-        var isKnown = hasBaseline && IsComplete(reports);
-        _admitted = rows.ToDictionary(row => (row.Instance, row.load.Service), row => row.load.Admitted);
-        _instances = [.. reports.Select(proxy => proxy.Instance)];
+        var hasBaseline = (reports.IsEmpty || seconds > 0) && rows.All(row => _knownProxies.Contains(row.Instance));
+        var hasRates = hasBaseline && IsComplete(reports);
+        _counters = rows.ToDictionary(row => (row.Instance, row.load.Service), row => row.load.Admitted);
+        _knownProxies = [.. reports.Select(proxy => proxy.Instance)];
         (_readAt, _serving) = (now, [.. reports.Where(proxy => !proxy.IsDraining).Select(proxy => proxy.Instance)]);
-        if (!isKnown)
+        if (!hasRates)
             return null;
         ImmutableArray<RequestSample> samples =
         [

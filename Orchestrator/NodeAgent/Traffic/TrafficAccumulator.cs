@@ -5,10 +5,10 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// a proxy's last reading and its exit are lost. It keeps Prometheus series (per service and caller), a sliding window
 /// of recent requests, and the first attempts of requests per service revision. Not thread-safe.
 /// </summary>
-/// <param name="skipsFirst">
+/// <param name="firstIsBaseline">
 /// set if proxies predate this object: Prometheus would read their old counts as an increase after a daemon restart
 /// </param>
-internal sealed class TrafficAccumulator(bool skipsFirst)
+internal sealed class TrafficAccumulator(bool firstIsBaseline)
 {
     public static readonly TimeSpan MaxWindow = TimeSpan.FromSeconds(30);
 
@@ -18,10 +18,10 @@ internal sealed class TrafficAccumulator(bool skipsFirst)
     /// <summary>How long idle counters are kept, and those of an absent proxy, which may report again.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(10);
 
-    private readonly Dictionary<string, Stamped<ProxyReport>> _proxies = new(StringComparer.Ordinal);
-    private readonly Dictionary<TrafficSeries, Stamped<RequestCounters>> _series = [];
-    private readonly Dictionary<(ServiceId, ulong), Stamped<AttemptCounters>> _attempts = [];
-    private readonly List<Stamped<Dictionary<(ServiceId, string), RequestCounters>>> _intervals = [];
+    private readonly Dictionary<string, Timestamped<ProxyReport>> _proxies = new(StringComparer.Ordinal);
+    private readonly Dictionary<TrafficSeries, Timestamped<RequestCounters>> _series = [];
+    private readonly Dictionary<(ServiceId, ulong), Timestamped<AttemptCounters>> _attempts = [];
+    private readonly List<Timestamped<Dictionary<(ServiceId, string), RequestCounters>>> _intervals = [];
     private ImmutableArray<ProxyReport> _current = [];
     private ImmutableArray<ProxyService> _services = [];
     private TimeSpan? _readAt;
@@ -48,7 +48,7 @@ internal sealed class TrafficAccumulator(bool skipsFirst)
         foreach (var report in reports)
         {
             var before = _proxies.GetValueOrDefault(report.Instance)?.Value
-                ?? (skipsFirst && _readAt is null ? report : new ProxyReport());
+                ?? (firstIsBaseline && _readAt is null ? report : new ProxyReport());
             AddRequests(report, before, names, now);
             AddAttempts(report, before, now);
             _unrouted += Math.Max(0, report.Unrouted - before.Unrouted);
@@ -114,7 +114,7 @@ internal sealed class TrafficAccumulator(bool skipsFirst)
         }
     }
 
-    private static void Expire<TKey, T>(Dictionary<TKey, Stamped<T>> rows, TimeSpan now, Func<TKey, bool> isKept)
+    private static void Expire<TKey, T>(Dictionary<TKey, Timestamped<T>> rows, TimeSpan now, Func<TKey, bool> isKept)
         where TKey : notnull
     {
         foreach (var (key, row) in rows)
@@ -122,7 +122,7 @@ internal sealed class TrafficAccumulator(bool skipsFirst)
                 rows.Remove(key);
     }
 
-    private sealed record Stamped<T>(T Value, TimeSpan At);
+    private sealed record Timestamped<T>(T Value, TimeSpan At);
 
     private sealed class SeriesNames(ProxyConfig config)
     {

@@ -17,7 +17,7 @@ public sealed class TrafficMeter(string directory, TimeProvider time) : IDisposa
     private readonly long _started = time.GetTimestamp();
 
     private readonly TrafficAccumulator _totals = new(
-        skipsFirst: Directory.Exists(directory) && Directory.GetFiles(directory, ProxyFiles.SocketPattern).Length > 0);
+        firstIsBaseline: Directory.Exists(directory) && Directory.GetFiles(directory, ProxyFiles.SocketPattern).Length > 0);
 
     internal RequestMeter Rates { get; } = new(directory, time);
 

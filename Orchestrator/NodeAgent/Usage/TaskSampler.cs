@@ -51,18 +51,18 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
 
     private async Task CallRuntimeAsync(TimeSpan period, CancellationToken ct)
     {
-        var waiting = _containers.Where(pair => pair.Value.Counters is null).OrderBy(pair => pair.Value.CalledAt)
+        var unresolved = _containers.Where(pair => pair.Value.Counters is null).OrderBy(pair => pair.Value.CalledAt)
             .ToArray();
-        if (waiting.Length == 0)
+        if (unresolved.Length == 0)
             return;
-        var reads = waiting.Where(pair => pair.Value.IsHidden)
+        var statsCalls = unresolved.Where(pair => pair.Value.NeedsStatsCall)
             .Take((int)Math.Ceiling(period.TotalSeconds * RuntimeReadsPerSecond));
         using var timer = new CancellationTokenSource(RuntimeTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
             await Parallel.ForEachAsync(
-                waiting.Where(pair => !pair.Value.IsHidden).Concat(reads).OrderBy(pair => pair.Value.CalledAt),
+                unresolved.Where(pair => !pair.Value.NeedsStatsCall).Concat(statsCalls).OrderBy(pair => pair.Value.CalledAt),
                 new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = linked.Token },
                 (pair, token) => CallAsync(pair.Key, pair.Value, token));
         }
@@ -77,7 +77,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         container.CalledAt = Now;
         try
         {
-            if (container.IsHidden)
+            if (container.NeedsStatsCall)
                 container.Rates.Add(await runtime.StatsAsync(id, ct), Now);
             else
                 container.Pid = (await runtime.InspectAsync(id, ct))?.Pid ?? 0;
@@ -94,11 +94,11 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         {
             container.Counters =
                 ContainerCounters.Find(files, id, container.Pid, runtime.Kind == NodeDescription.ProcessRuntime);
-            (container.Pid, container.IsHidden) = (0, container.Counters is null);
+            (container.Pid, container.NeedsStatsCall) = (0, container.Counters is null);
         }
         if (container.Counters?.Read() is { } reading)
             container.Rates.Add(reading, Now);
-        else if (!container.IsHidden)
+        else if (!container.NeedsStatsCall)
         {
             container.Counters = null;
             container.Rates.Reset();
@@ -134,7 +134,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
     /// <summary>An engine reports a pod's traffic only for its pause container.</summary>
     private string NetworkOwnerOf(TaskRecord task) =>
         task.Pod?.Find(PodRole.Pause) is { ContainerId: [_, ..] pause }
-        && _containers.GetValueOrDefault(task.ContainerId) is { IsHidden: true }
+        && _containers.GetValueOrDefault(task.ContainerId) is { NeedsStatsCall: true }
             ? pause
             : task.ContainerId;
 
@@ -153,7 +153,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         public int Pid { get; set; }
 
         /// <summary>The container was not found in the cgroup and /proc files, so the runtime measures it.</summary>
-        public bool IsHidden { get; set; }
+        public bool NeedsStatsCall { get; set; }
 
         public TimeSpan CalledAt { get; set; } = TimeSpan.MinValue;
     }

@@ -58,7 +58,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
     }
 
     /// <summary>The managers keep requesting an update until the node's volume list shows it.</summary>
-    public async Task StoreIdentitiesAsync(CancellationToken ct)
+    public async Task WriteIdentitiesAsync(CancellationToken ct)
     {
         while (agent.Runtime is IVolumeRuntime runtime)
         {

@@ -19,7 +19,7 @@ internal sealed class Election(RaftState state)
     private bool IsEligible => state.IsVoter || state.Members.Previous.IsVoter(state.Self);
 
     /// <summary>A single voter need not wait for the election timeout.</summary>
-    private bool IsAlone => state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
+    private bool IsSoleVoter => state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
 
     private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.SilentTicks >= 2 * state.Options.HeartbeatTicks;
 
@@ -34,7 +34,7 @@ internal sealed class Election(RaftState state)
         if (isLeaderBusy && state.Timer.SilentTicks % state.Options.HeartbeatTicks == 0)
             state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeTicket));
         state.Timer.Tick(isLeaderBusy);
-        if (!state.Timer.IsExpired && !IsAlone)
+        if (!state.Timer.IsExpired && !IsSoleVoter)
             return;
         if (CanCampaign)
             StartPreVote();

@@ -17,13 +17,13 @@ internal sealed class FollowerState(RaftState state)
     private bool _isAckPending;
 
     /// <summary>The log matches the leader's up to here. Committed entries always do: every leader has them.</summary>
-    private ulong Verified => Math.Max(_matched, state.Commit);
+    private ulong KnownMatch => Math.Max(_matched, state.Commit);
 
     public void OnAppend(Message.Append append)
     {
         if (!IsWellFormed(append) || DetectDataLoss(append))
             return;
-        StartTerm();
+        ResetOnNewTerm();
         state.BecomeFollower(append.From);
         _round = Math.Max(_round, append.ReadRound);
         if (state.Disk.IsInstalling) // a snapshot is about to replace the log, so the entries are ignored
@@ -40,7 +40,7 @@ internal sealed class FollowerState(RaftState state)
         if (!_isAckPending || _term != state.Term || state.Role != RaftRole.Follower || state.Leader.IsNone)
             return;
         Accept();
-        _isAckPending = state.Log.Durable < Verified;
+        _isAckPending = state.Log.Durable < KnownMatch;
     }
 
     private void AppendEntries(Message.Append append)
@@ -55,8 +55,8 @@ internal sealed class FollowerState(RaftState state)
         AppendFrom(append, first);
         var end = append.Previous.Index + (ulong)append.Entries.Length;
         _matched = Math.Max(_matched, Math.Min(end, state.Log.Last.Index));
-        state.CommitTo(Math.Min(append.Commit, Verified));
-        _isAckPending |= append.Entries.Length > 0 && state.Log.Durable < Verified;
+        state.CommitTo(Math.Min(append.Commit, KnownMatch));
+        _isAckPending |= append.Entries.Length > 0 && state.Log.Durable < KnownMatch;
         if (append.Entries.IsEmpty || !_isAckPending)
             Accept();
     }
@@ -69,7 +69,7 @@ internal sealed class FollowerState(RaftState state)
         var index = append.Entries[first].Index;
         if (index <= state.Log.Last.Index)
         {
-            if (index <= Verified)
+            if (index <= KnownMatch)
                 throw Conflict(append, index);
             state.Log.Truncate(index);
             state.Members.Truncate(index);
@@ -89,7 +89,7 @@ internal sealed class FollowerState(RaftState state)
         _isAckPending |= !state.Disk.IsTermDurable;
         if (!state.Disk.IsTermDurable)
             return;
-        var match = Math.Min(Verified, state.Log.Durable);
+        var match = Math.Min(KnownMatch, state.Log.Durable);
         Reply(accepted: true, state.Log.PositionAt(match), rejected: 0);
     }
 
@@ -102,7 +102,7 @@ internal sealed class FollowerState(RaftState state)
     private void Reply(bool accepted, LogPosition match, ulong rejected) => state.Outbox.Send(
         new Message.AppendReply(state.Self, state.Leader, state.Term, accepted, match, _round) { Rejected = rejected });
 
-    private void StartTerm()
+    private void ResetOnNewTerm()
     {
         if (_term == state.Term)
             return;

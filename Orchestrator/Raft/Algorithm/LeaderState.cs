@@ -13,10 +13,10 @@ internal sealed class LeaderState
     private readonly PendingRemovals _removals;
 
     /// <summary>The index of the no-op entry that began this term.</summary>
-    private ulong _start;
+    private ulong _noOpIndex;
 
     /// <summary>Bytes of uncommitted entries.</summary>
-    private long _uncommitted;
+    private long _uncommittedBytes;
 
     /// <summary>The latest ReadIndex round. Appends carry it, so a reply proves contact after it began.</summary>
     private ulong _round;
@@ -39,7 +39,7 @@ internal sealed class LeaderState
 
     public IReadOnlyList<ReplicationProgress> Members => _table.Members;
 
-    private bool HasCommittedInTerm => _state.Commit >= _start;
+    private bool HasCommittedInTerm => _state.Commit >= _noOpIndex;
 
     private int ElectionTicks => _state.Options.ElectionTicks;
 
@@ -47,9 +47,9 @@ internal sealed class LeaderState
     public void Begin()
     {
         _table.Update();
-        _uncommitted = _state.Log.CostBetween(_state.Commit, _state.Log.Last.Index);
+        _uncommittedBytes = _state.Log.CostBetween(_state.Commit, _state.Log.Last.Index);
         Append(EntryKind.Empty, default);
-        _start = _state.Log.Last.Index;
+        _noOpIndex = _state.Log.Last.Index;
     }
 
     public void End() => _reads.RejectAll();
@@ -88,7 +88,7 @@ internal sealed class LeaderState
         if (command.Length > _state.Options.MaxEntryBytes)
             return ProposeResult.TooLarge;
         var cost = RaftLog.CostOf(command.Length);
-        if (_uncommitted > 0 && _uncommitted + cost > _state.Options.MaxUncommittedBytes)
+        if (_uncommittedBytes > 0 && _uncommittedBytes + cost > _state.Options.MaxUncommittedBytes)
             return ProposeResult.Overloaded;
         Append(EntryKind.Command, command);
         return ProposeResult.Accepted;
@@ -195,7 +195,7 @@ internal sealed class LeaderState
     private void Append(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
         _state.Log.Append(new LogEntry(_state.Log.Last.Index + 1, _state.Term, kind, payload));
-        _uncommitted += RaftLog.CostOf(payload.Length);
+        _uncommittedBytes += RaftLog.CostOf(payload.Length);
     }
 
     /// <summary>
@@ -207,10 +207,10 @@ internal sealed class LeaderState
         var agreed = _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);
         if (agreed <= _state.Commit || _state.Log.TermAt(agreed) != _state.Term)
             return;
-        _uncommitted -= _state.Log.CostBetween(_state.Commit, agreed);
-        Invariant.Require(_uncommitted >= 0, "what is committed was counted when it came");
+        _uncommittedBytes -= _state.Log.CostBetween(_state.Commit, agreed);
+        Invariant.Require(_uncommittedBytes >= 0, "what is committed was counted when it came");
         _state.CommitTo(agreed);
-        if (_removals.Expects(agreed))
+        if (_removals.IsAnyCommittedBy(agreed))
             _removals.OnCommitted(++_round);
         if (!_state.Members.HasUncommitted && !_state.IsVoter)
             TransferAndStepDown(StepDownCause.NoLongerVoter);

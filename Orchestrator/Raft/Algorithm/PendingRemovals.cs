@@ -25,7 +25,7 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
                 removal.Round = round;
     }
 
-    public bool Expects(ulong commit) => _leaving.Exists(removal => removal.Round == 0 && removal.Index <= commit);
+    public bool IsAnyCommittedBy(ulong commit) => _leaving.Exists(removal => removal.Round == 0 && removal.Index <= commit);
 
     public void OnReply(ReplicationProgress progress) =>
         RemoveWhere(removal => removal.Progress == progress && removal.Round > 0

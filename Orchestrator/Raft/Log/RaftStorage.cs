@@ -38,7 +38,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     public DateTimeOffset KeysChangedAt => context.Env.Keys.ChangedAt;
 
     /// <summary>Whether the directory contains member state, which then determines the member's identity.</summary>
-    public static bool HasPodContainer(string directory) =>
+    public static bool HasMemberState(string directory) =>
         Directory.Exists(directory)
         && (File.Exists(Path.Combine(directory, DataFiles.HardState))
             || DataFiles.Indexes(directory, DataFiles.SegmentSuffix) is not []
@@ -64,7 +64,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     /// <exception cref="LogException">no part of the flush may be acknowledged, now or later</exception>
     internal StoredSnapshot? Save(Flush flush)
     {
-        Begin();
+        BeginWrite();
         var installed = flush.Chunk is { } chunk ? Receive(chunk, flush.Installs) : null;
         if (flush.HardState is { } hardState)
             SaveHardState(hardState);
@@ -95,7 +95,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     /// <summary>Deletes segments with no entry above the index, unless recovery may need them.</summary>
     public void RemoveThrough(ulong index)
     {
-        Begin();
+        BeginWrite();
         context.Log.RemoveThrough(Math.Min(index, context.Snapshots.Removable));
         DropUnusedKeys();
         _failed = false;
@@ -104,7 +104,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     /// <summary>Switches to a new key, and returns when it is durable. See <see cref="HasOldKeys"/>.</summary>
     public void Rotate()
     {
-        Begin();
+        BeginWrite();
         context.Env.Keys.Rotate();
         _failed = false;
     }
@@ -121,7 +121,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     /// <param name="state">with every entry of the log applied, and one more</param>
     public void ForceNewGroup(NewMember member, Action<IBufferWriter<byte>> state)
     {
-        Begin(); // never reset: the open files belong to the old group
+        BeginWrite(); // never reset: the open files belong to the old group
         Invariant.Require(member.Initial.Incarnation != Member.Initial.Incarnation, "another group");
         _received?.Delete(); // a snapshot that was being received is the old group's
         var position = new LogPosition(LastIndex + 1, Member.HardState.Term + 1);
@@ -143,7 +143,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
         context.Lock.Dispose();
     }
 
-    private void Begin()
+    private void BeginWrite()
     {
         Invariant.Require(!_failed, "the storage has failed before and takes nothing more");
         _failed = true;

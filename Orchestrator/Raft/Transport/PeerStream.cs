@@ -23,23 +23,23 @@ internal sealed class PeerStream : IDisposable
     public bool IsHostUp => _socket is { } socket && TcpInfo.IsAcknowledged(socket);
 
     /// <summary>Sends queued messages until the peer ends the stream.</summary>
-    /// <param name="end">notified when the request body has ended</param>
+    /// <param name="watchdog">notified when the request body has ended</param>
     /// <param name="opened">called when the peer has accepted the stream</param>
     /// <exception cref="PeerRefusedException">the peer rejected the stream</exception>
     /// <exception cref="HttpRequestException">the connection failed or broke</exception>
     /// <exception cref="IOException">the connection broke</exception>
     public async Task RunAsync(
-        PeerHello hello, PeerQueue queue, CallWatchdog end, Action opened, CancellationToken ct)
+        PeerHello hello, PeerQueue queue, CallWatchdog watchdog, Action opened, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var reading = new CancellationTokenSource();
         var writing = Task.CompletedTask;
-        var content = new PushContent((body, bodyClosed) => writing = end.WatchBodyAsync(
+        var content = new PushContent((body, bodyClosed) => writing = watchdog.WatchBodyAsync(
             PushContent.WriteBodyAsync(
                 token => WriteAsync(body, hello, queue, token), reading, bodyClosed, lifetime.Token)));
         try
         {
-            using var response = await OpenAsync(content, EndAsync, lifetime.Token);
+            using var response = await OpenAsync(content, EndBodyAsync, lifetime.Token);
             opened();
             await using var reply = await response.Content.ReadAsStreamAsync(reading.Token);
             // The peer sends no data, so this waits until it ends the stream.
@@ -52,10 +52,10 @@ internal sealed class PeerStream : IDisposable
         }
         finally
         {
-            await EndAsync();
+            await EndBodyAsync();
         }
 
-        async Task EndAsync()
+        async Task EndBodyAsync()
         {
             await lifetime.CancelAsync();
             await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -97,7 +97,7 @@ internal sealed class ServiceForecastTests
         _plane.RunAgents();
         Assert.That(Floor(id), Is.EqualTo(10), "00:04:30, plus 270 s and the margin, is after 00:10");
 
-        Decide(new AutoscaleController { Floor = (_, _) => 2 }, id);
+        Decide(new AutoscaleController { ForecastMinimum = (_, _) => 2 }, id);
         _plane.Apply([.. _plane.State.TasksOf(id).Values.Select(task => Change.Delete(task))]);
         Assert.That(TaskStartTime.Of(_plane.State, id), Is.EqualTo(TimeSpan.FromSeconds(270)));
     }
@@ -108,7 +108,7 @@ internal sealed class ServiceForecastTests
         var (id, time) = (Add("max=4,cpu=1"), new FakeTimeProvider());
         time.Set(_plane.Now - time.GetUtcNow());
         var loop = new ForecastLoop(_plane.Store, _history, time);
-        var controller = new AutoscaleController { Floor = loop.Floor, ForecastText = loop.Describe };
+        var controller = new AutoscaleController { ForecastMinimum = loop.Floor, ForecastText = loop.Describe };
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var (running, start, interval) = (loop.RunAsync(life.Token), _plane.Now, TimeSpan.FromSeconds(15));
         try

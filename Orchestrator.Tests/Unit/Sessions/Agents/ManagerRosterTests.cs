@@ -10,7 +10,7 @@ internal sealed class ManagerRosterTests
     {
         var roster = WithLongHeartbeat("a:1");
 
-        var delays = Enumerable.Range(0, 9).Select(_ => roster.Failed(0).TotalMilliseconds);
+        var delays = Enumerable.Range(0, 9).Select(_ => roster.RecordFailure(0).TotalMilliseconds);
 
         Assert.That(delays, Is.EqualTo(new[] { 100, 200, 400, 800, 1600, 3200, 6400, 8000, 8000 }));
     }
@@ -21,13 +21,13 @@ internal sealed class ManagerRosterTests
         var roster = new ManagerRoster(["a:1"]);
 
         roster.Suggest("b:1");
-        Assert.That((roster.Failed(0), roster.Current), Is.EqualTo((TimeSpan.Zero, "b:1")));
-        roster.Failed(0);
+        Assert.That((roster.RecordFailure(0), roster.Current), Is.EqualTo((TimeSpan.Zero, "b:1")));
+        roster.RecordFailure(0);
         Assert.That((roster.Current, roster.HasSession), Is.EqualTo(("a:1", false)));
 
         roster.Suggest("c:1");
-        roster.Failed(0);
-        roster.Succeeded();
+        roster.RecordFailure(0);
+        roster.RecordSuccess();
         Assert.That((string.Join(' ', roster.Known), roster.HasSession), Is.EqualTo(("c:1 a:1", true)));
     }
 
@@ -46,7 +46,7 @@ internal sealed class ManagerRosterTests
         var roster = new ManagerRoster(["a:1"]);
         roster.Update(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(1) });
 
-        var delays = Enumerable.Range(0, 6).Select(_ => roster.Failed(0).TotalMilliseconds);
+        var delays = Enumerable.Range(0, 6).Select(_ => roster.RecordFailure(0).TotalMilliseconds);
 
         Assert.That(delays, Is.EqualTo(new[] { 100, 200, 400, 800, 1000, 1000 }));
     }
@@ -56,7 +56,7 @@ internal sealed class ManagerRosterTests
     {
         var roster = new ManagerRoster(["a:1", "b:1", "c:1"]);
 
-        var tries = Enumerable.Range(0, 6).Select(_ => $"{roster.Current} {roster.Failed(0).TotalMilliseconds}");
+        var tries = Enumerable.Range(0, 6).Select(_ => $"{roster.Current} {roster.RecordFailure(0).TotalMilliseconds}");
 
         Assert.That(tries, Is.EqualTo(new[] { "a:1 100", "b:1 100", "c:1 100", "a:1 100", "b:1 100", "c:1 200" }));
     }
@@ -65,8 +65,8 @@ internal sealed class ManagerRosterTests
     public void Managers_are_ordered_last_connected_then_learned_then_configured()
     {
         var roster = new ManagerRoster(["old:1", "b:1"]);
-        roster.Failed(0);
-        roster.Succeeded();
+        roster.RecordFailure(0);
+        roster.RecordSuccess();
         roster.Update(new SessionSettings { Managers = ["gone:1", "b:1"] });
 
         roster.Update(new SessionSettings { Managers = ["a:1", "b:1"] });
@@ -99,10 +99,10 @@ internal sealed class ManagerRosterTests
     public void The_manager_that_leads_is_tried_at_once_when_it_is_named()
     {
         var roster = new ManagerRoster(["a:1", "b:1", "c:1"]);
-        roster.Redirected("new:1");
+        roster.RecordRedirect("new:1");
 
-        Assert.That((roster.Failed(0), roster.Current), Is.EqualTo((TimeSpan.Zero, "new:1")));
-        roster.Succeeded();
+        Assert.That((roster.RecordFailure(0), roster.Current), Is.EqualTo((TimeSpan.Zero, "new:1")));
+        roster.RecordSuccess();
 
         Assert.That(NextOf(roster, 5), Is.EqualTo(new[] { "new:1", "b:1", "c:1", "a:1", "new:1" }));
     }
@@ -114,8 +114,8 @@ internal sealed class ManagerRosterTests
         var pauses = new List<double>();
         for (var time = 0; time < 6; time++)
         {
-            roster.Redirected(roster.Current == "a:1" ? "b:1" : "a:1");
-            pauses.Add(roster.Failed(0).TotalMilliseconds);
+            roster.RecordRedirect(roster.Current == "a:1" ? "b:1" : "a:1");
+            pauses.Add(roster.RecordFailure(0).TotalMilliseconds);
         }
 
         Assert.That(pauses.Where((_, time) => time % 2 == 1), Is.All.GreaterThanOrEqualTo(100));
@@ -125,19 +125,19 @@ internal sealed class ManagerRosterTests
     public void A_manager_that_names_itself_is_not_followed()
     {
         var roster = new ManagerRoster(["a:1", "b:1"]);
-        roster.Redirected("a:1");
+        roster.RecordRedirect("a:1");
 
-        Assert.That((roster.Failed(0).TotalMilliseconds, roster.Current), Is.EqualTo((100, "b:1")));
+        Assert.That((roster.RecordFailure(0).TotalMilliseconds, roster.Current), Is.EqualTo((100, "b:1")));
     }
 
     [Test]
     public void An_unreachable_leader_hint_is_dropped()
     {
         var roster = new ManagerRoster(["a:1", "b:1"]);
-        roster.Redirected("dead:1");
-        roster.Failed(0);
+        roster.RecordRedirect("dead:1");
+        roster.RecordFailure(0);
 
-        Assert.That((roster.Failed(0).TotalMilliseconds, roster.Current), Is.EqualTo((100, "b:1")));
+        Assert.That((roster.RecordFailure(0).TotalMilliseconds, roster.Current), Is.EqualTo((100, "b:1")));
     }
 
     [Test]
@@ -148,8 +148,8 @@ internal sealed class ManagerRosterTests
         for (var time = 0; time < 200; time++)
         {
             if (roster.Current != "dead:1")
-                roster.Redirected("");
-            pauses.Add(roster.Failed(0).TotalMilliseconds);
+                roster.RecordRedirect("");
+            pauses.Add(roster.RecordFailure(0).TotalMilliseconds);
         }
 
         Assert.That(pauses[0], Is.EqualTo(100));
@@ -162,11 +162,11 @@ internal sealed class ManagerRosterTests
     public void Backoff_is_long_when_no_manager_responds()
     {
         var roster = WithLongHeartbeat("a:1");
-        roster.Redirected("");
+        roster.RecordRedirect("");
         for (var time = 0; time < 10; time++)
-            roster.Failed(0);
+            roster.RecordFailure(0);
 
-        Assert.That(roster.Failed(0), Is.EqualTo(TimeSpan.FromSeconds(8)));
+        Assert.That(roster.RecordFailure(0), Is.EqualTo(TimeSpan.FromSeconds(8)));
     }
 
     [Test]
@@ -180,7 +180,7 @@ internal sealed class ManagerRosterTests
         for (var time = 0; time < 10; time++)
         {
             limits.Add(roster.ConnectTimeout.TotalSeconds);
-            roster.Failed(0);
+            roster.RecordFailure(0);
         }
         Assert.That(limits, Is.EqualTo(new[] { 0.5, 0.5, 1, 1, 2, 2, 4, 4, 4, 4 }));
     }
@@ -190,11 +190,11 @@ internal sealed class ManagerRosterTests
     {
         var roster = new ManagerRoster(["a:1"]);
         for (var time = 0; time < 8; time++)
-            roster.Failed(0);
+            roster.RecordFailure(0);
 
-        roster.Succeeded();
+        roster.RecordSuccess();
 
-        Assert.That(roster.Failed(0).TotalMilliseconds, Is.EqualTo(100));
+        Assert.That(roster.RecordFailure(0).TotalMilliseconds, Is.EqualTo(100));
     }
 
     [TestCase(7UL, 5UL, false)]
@@ -217,7 +217,7 @@ internal sealed class ManagerRosterTests
         var roster = new ManagerRoster([]);
 
         Assert.That(roster.Current, Is.Null);
-        Assert.That(roster.Failed(0.5), Is.GreaterThan(TimeSpan.Zero));
+        Assert.That(roster.RecordFailure(0.5), Is.GreaterThan(TimeSpan.Zero));
     }
 
     private static ManagerRoster WithLongHeartbeat(params ImmutableArray<string> managers)
@@ -233,7 +233,7 @@ internal sealed class ManagerRosterTests
         for (var time = 0; time < count; time++)
         {
             next.Add(roster.Current);
-            roster.Failed(0);
+            roster.RecordFailure(0);
         }
         return next;
     }

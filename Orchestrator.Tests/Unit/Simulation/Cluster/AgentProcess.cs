@@ -136,7 +136,7 @@ internal sealed class AgentProcess
     private TaskRecord Add(TaskRecord task, bool isFresh)
     {
         var listed = _unclaimed.Remove(task.TaskId, out var found) ? found : [];
-        var work = new TaskWork(Host.Runtime, this, TaskProgress.NewView(task, listed, isFresh));
+        var work = new TaskWork(Host.Runtime, this, TaskProgress.Initial(task, listed, isFresh));
         _tasks[task.TaskId.Value] = work;
         SaveSoon();
         return work.View.Task;

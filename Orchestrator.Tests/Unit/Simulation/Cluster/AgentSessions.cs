@@ -42,7 +42,7 @@ internal sealed class AgentSessions
             Lost(_link!, "");
             return;
         }
-        _roster.Succeeded();
+        _roster.RecordSuccess();
         _roster.Update(settings);
         _agent.SaveSoon();
         (_hasSession, _version, _missedPings) = (true, 0, 0);
@@ -60,8 +60,8 @@ internal sealed class AgentSessions
         link.CloseFromAgent();
         (_link, _hasSession) = (null, false);
         if (leader.Length > 0)
-            _roster.Redirected(leader);
-        _agent.After(_roster.Failed(_cluster.Random.NextDouble()), Connect);
+            _roster.RecordRedirect(leader);
+        _agent.After(_roster.RecordFailure(_cluster.Random.NextDouble()), Connect);
     }
 
     /// <summary>Accepts an assignment set. An out-of-sequence set ends the session.</summary>
@@ -106,7 +106,7 @@ internal sealed class AgentSessions
         var manager = _cluster.FindManager(_roster.Current!);
         if (manager is null || _cluster.IsCut(_agent.Host, manager.Id))
         {
-            _agent.After(_roster.ConnectTimeout, () => _agent.After(_roster.Failed(_cluster.Random.NextDouble()), Connect));
+            _agent.After(_roster.ConnectTimeout, () => _agent.After(_roster.RecordFailure(_cluster.Random.NextDouble()), Connect));
             return;
         }
         var link = _link = new Link(_cluster, _agent, manager);

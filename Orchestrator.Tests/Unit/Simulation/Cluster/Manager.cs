@@ -93,7 +93,7 @@ internal sealed class Manager
 
     private void CheckLeadership()
     {
-        _leadership.Check(_process.Core);
+        _leadership.EndIfSteppedDown(_process.Core);
         if (Office is { } office && _leadership.Current is null)
         {
             Office = null;

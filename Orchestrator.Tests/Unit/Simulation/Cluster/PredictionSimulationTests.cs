@@ -65,7 +65,7 @@ public sealed class PredictionSimulationTests
 
     private static AutoscaleController ControllerOf(ForecastCache cache) => new()
     {
-        Floor = (context, service) =>
+        ForecastMinimum = (context, service) =>
         {
             cache.Refresh(context.State, service.Id, context.Now);
             return cache.FloorAt(context.Now, context.State, service)!.Value;

@@ -199,7 +199,7 @@ internal sealed class UsageRecorderTests
         public void Update(Func<ServiceSpec, ServiceSpec> change)
         {
             var old = State.Service(HistoryRig.Web)!;
-            Apply([.. Revisions.Next(State, old, old with { Spec = change(old.Spec) }, UpdateState.Updating, "", _now)]);
+            Apply([.. Revisions.AddNext(State, old, old with { Spec = change(old.Spec) }, UpdateState.Updating, "", _now)]);
         }
 
         public UsageSnapshot Usage(Func<int, bool> reports, double cpu = 1) => new()

@@ -117,7 +117,7 @@ internal static class ImportCommands
         using var import = new ImportRun(run, PrepareFlags);
         var state = await import.ReadAsync(ct);
         await ObjectImport.RunAsync(
-            import, state, new ObjectPlan(state, NamedUnits(run)), CutoverPlan.General(state), ct);
+            import, state, new ObjectPlan(state, NamedUnits(run)), CutoverPlan.GlobalFindings(state), ct);
         return ExitCode.Ok;
     }
 
@@ -135,7 +135,7 @@ internal static class ImportCommands
         if (plans.All(plan => plan.IsInProgress))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
         await ObjectImport.RunAsync(
-            import, state, objects, [.. CutoverPlan.General(state), .. plans.SelectMany(OpenFindings)], ct);
+            import, state, objects, [.. CutoverPlan.GlobalFindings(state), .. plans.SelectMany(OpenFindings)], ct);
 
         state = await import.ReadAsync(ct);
         foreach (var plan in plans)

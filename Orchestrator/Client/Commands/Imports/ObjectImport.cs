@@ -17,17 +17,17 @@ internal static class ObjectImport
     {
         var (api, sources) = (import.Run.Api, new SecretSources(import));
         var data = sources.ReadFiles(state.Old);
-        var withoutFile = plan.Secrets.Where(secret => !data.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
+        var byReadable = plan.Secrets.Where(secret => !data.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
         await import.Old.RemoveReadersAsync(ct);
         import.Require(
             [
-                .. others, .. plan.Findings, .. withoutFile[false].Where(plan.IsUsed).Select(SecretSources.Missing),
+                .. others, .. plan.Findings, .. byReadable[false].Where(plan.IsUsed).Select(SecretSources.Missing),
                 .. await DifferingAsync(import, state, data, ct),
             ],
             "the import has open points, so nothing was changed");
-        foreach (var secret in withoutFile[false])
+        foreach (var secret in byReadable[false])
             import.Run.Error.WriteLine($"Warning: the unused secret {secret.Spec.Name} has no data, and is skipped");
-        if (withoutFile[true].ToList() is [_, ..] unread)
+        if (byReadable[true].ToList() is [_, ..] unread)
             foreach (var (name, value) in await sources.ReadThroughTaskAsync(state.Old, unread, ct))
                 data[name] = value;
 

@@ -10,7 +10,7 @@ internal static class PlanText
         TextWriter output, ImportState state, ObjectPlan objects, IReadOnlyList<CutoverPlan> plans,
         IEnumerable<string> units)
     {
-        Section(output, "Nodes, networks, configs and secrets", objects.Findings,
+        WriteSection(output, "Nodes, networks, configs and secrets", objects.Findings,
         [
             .. objects.Labels.Select(step =>
                 $"+ labels of node {NameSearch.NameOf(step.Node)}: {TextFormat.Labels(step.Added)}"),
@@ -20,25 +20,25 @@ internal static class PlanText
             .. objects.Secrets.Select(secret => $"+ secret {secret.Spec.Name}: its data must be supplied"),
         ]);
         foreach (var plan in plans)
-            Section(output, $"Cutover of {plan.Title}{State(plan)}", plan.Findings,
+            WriteSection(output, $"Cutover of {plan.Title}{UnfinishedNote(plan)}", plan.Findings,
             [
                 .. plan.Services.Select(move => $"+ service {move.Old.Name}: "
                     + TextFormat.Image(move.Spec.TaskTemplate?.ContainerSpec?.Image, inFull: false) + ", "
                     + (move.Old.Replicas is { } replicas ? DecisionText.Count(replicas, "replica") : "global")),
                 .. plan.Bindings.Select(volume => $"+ volume {volume.Name}: bound to node {volume.Host}"),
             ]);
-        Section(output, "Already in swarmnet", [], [.. units.Where(state.IsMoved)]);
-        var general = CutoverPlan.General(state).ToList();
-        Section(output, "General", general, []);
+        WriteSection(output, "Already in swarmnet", [], [.. units.Where(state.IsMoved)]);
+        var general = CutoverPlan.GlobalFindings(state).ToList();
+        WriteSection(output, "General", general, []);
         var all = plans.SelectMany(plan => plan.Findings).Concat(objects.Findings).Concat(general).ToList();
         output.WriteLine($"Nothing was changed. Blocked: {all.Count(item => item.Blocks)}. "
             + $"Warnings to accept: {all.Count(item => item.Risk is not null)}.");
     }
 
-    private static string State(CutoverPlan plan) =>
+    private static string UnfinishedNote(CutoverPlan plan) =>
         plan.Services.Exists(move => move.Old.Record is not null) ? " (a cutover or rollback is unfinished)" : "";
 
-    private static void Section(
+    private static void WriteSection(
         TextWriter output, string title, List<ImportFinding> findings, IReadOnlyList<string> lines)
     {
         if (lines.Count + findings.Count == 0)

@@ -55,7 +55,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             await import.Old.RequireClaimsAsync(plan.Services.Select(move => move.Old), token);
             // Reads the tasks before the containers: a container cannot start after its task has ended.
             var old = await import.Old.ReadTasksAsync(token);
-            return plan.OldLeftovers(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
+            return plan.LingeringTasks(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
         }, ct);
         // Resumes the nodes that a rollback paused. It does so only for per-slot data; other stacks may need theirs.
         if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))

@@ -38,13 +38,13 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         }
         if (plan.Services.Exists(step => step.IsPerSlot))
             await import.Old.PauseOnlyAsync([], ct);
-        await RestoreAsync(ct);
+        await RestoreSpecsAsync(ct);
     });
 
     private Task StartAsync(RollbackStep step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
         step.Old,
         spec => (step.Record with { Phase = CutoverPhase.Returning })
-            .Constrain(spec, step.Constraints(old.Nodes), replicas, step.PerNode),
+            .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode),
         ct);
 
     /// <summary>Starts a service whose replicas (slots) have their own data. Swarm's constraints cannot name a slot, so
@@ -89,7 +89,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
     }
 
     /// <summary>Unpins each service once it runs. Its nodes still meet the constraints, so nothing restarts.</summary>
-    private Task RestoreAsync(CancellationToken ct)
+    private Task RestoreSpecsAsync(CancellationToken ct)
     {
         var pending = plan.Services.ToList();
         return import.WaitAsync("Swarm's tasks to run", async token =>

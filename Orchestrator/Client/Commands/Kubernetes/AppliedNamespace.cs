@@ -31,7 +31,7 @@ internal sealed class AppliedNamespace
     public required IReadOnlySet<string> Removed { get; init; }
 
     /// <summary>Whether a claim of this namespace depends on a given PersistentVolume.</summary>
-    private Func<Manifest, bool> Uses { get; init; } = _ => false;
+    private Func<Manifest, bool> ClaimsVolume { get; init; } = _ => false;
 
     /// <summary>
     /// Groups objects by namespace. A cluster-wide object, such as a PersistentVolume, is added to the namespace of
@@ -67,19 +67,19 @@ internal sealed class AppliedNamespace
         && !events.Contains("upgrade", StringComparison.Ordinal);
 
     /// <summary>Includes objects that an interrupted command has created but not yet stored.</summary>
-    public static IReadOnlySet<string> OriginsIn(StackState state) => LiveOrigins(state)
+    public static IReadOnlySet<string> OriginsIn(StackState state) => DeployedOrigins(state)
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
     public static async Task<AppliedNamespace> PreviewApplyAsync(
-        Invocation run, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> given, CancellationToken ct)
+        Invocation run, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> applied, CancellationToken ct)
     {
-        var isDefined = given.Any(obj => KubeKind.Of(obj) == KubeKind.Namespace);
+        var isDefined = applied.Any(obj => KubeKind.Of(obj) == KubeKind.Namespace);
         var state = await targets.ReadStateAsync(ns, isDefined, ct);
-        var steps = ComposeFiles.Read(run, () => new ApplySteps(ns, state, given, []), areManifests: true);
-        ComposeFiles.Warn(run, steps.NewWarnings(given.Select(obj => obj.Location.Source)));
+        var steps = ComposeFiles.Read(run, () => new ApplySteps(ns, state, applied, []), areManifests: true);
+        ComposeFiles.Warn(run, steps.NewWarnings(applied.Select(obj => obj.Location.Source)));
         var configs = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A stored Namespace would keep its namespace from being removed.
-        foreach (var obj in given.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
+        foreach (var obj in applied.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
             if ((configs[KubeName.Of(obj).Origin] = StoredObject.RequestFor(obj)).Data?.Length
                 >= TaskFileSpecDto.ConfigBytes)
                 throw CliException.Usage(
@@ -88,15 +88,15 @@ internal sealed class AppliedNamespace
         return new AppliedNamespace(state)
         {
             Step = await CheckAsync(targets, ns, state, steps, ct), Configs = configs, Removed = steps.Orphaned,
-            Uses = steps.Uses,
+            ClaimsVolume = steps.Uses,
         };
     }
 
     /// <summary>Needed because each namespace is translated alone, without the claims of the others.</summary>
-    public static void RejectSharedVolumes(IReadOnlyList<AppliedNamespace> parts, IEnumerable<Manifest> given)
+    public static void RejectSharedVolumes(IReadOnlyList<AppliedNamespace> parts, IEnumerable<Manifest> applied)
     {
-        foreach (var volume in given.Where(obj => parts.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
-            if (parts.Where(ns => ns.Uses(volume)).Select(ns => ns.Step.Name).ToList()
+        foreach (var volume in applied.Where(obj => parts.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
+            if (parts.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Step.Name).ToList()
                 is [_, _, ..] users)
                 throw new CliException(
                     ExitCode.Conflict,
@@ -136,11 +136,11 @@ internal sealed class AppliedNamespace
     public static async Task DeployAsync(IReadOnlyList<AppliedNamespace> parts, bool isDryRun, CancellationToken ct)
     {
         var deployment = new StackDeployment(
-            [.. parts.Select(ns => ns.Step)], TextWriter.Null, parts.SelectMany(ns => ns.Writes()))
+            [.. parts.Select(ns => ns.Step)], TextWriter.Null, parts.SelectMany(ns => ns.ConfigRequests()))
         {
             Basis = isDryRun || parts.Count == 0
                 ? null
-                : await parts[0].Step.Existing.Api.GetDeploymentBasisAsync(ct),
+                : await parts[0].Step.ExistingRun.Api.GetDeploymentBasisAsync(ct),
         };
         await deployment.ValidateAsync(isDryRun, ct);
         if (!isDryRun)
@@ -161,7 +161,7 @@ internal sealed class AppliedNamespace
         if (name.Kind == KubeKind.Namespace)
             return Step.IsNew ? "created" : "unchanged";
         var stored = Removed.Contains(name.Origin) ? null : _stored.GetValueOrDefault(name.Origin);
-        if (stored is null && !LiveOrigins(State).Contains(name.Origin))
+        if (stored is null && !DeployedOrigins(State).Contains(name.Origin))
             return "created";
         return stored?.Has(Configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
     }
@@ -194,27 +194,27 @@ internal sealed class AppliedNamespace
         return await targets.CheckAsync(ns, steps.Quota, steps.Plan, state, steps.Diff(state), ct);
     }
 
-    private static IEnumerable<string> LiveOrigins(StackState state) =>
+    private static IEnumerable<string> DeployedOrigins(StackState state) =>
         state.Services.Select(service => service.Spec.Labels).Concat(state.Names.Select(name => name.Spec.Labels))
             .Concat(state.Secrets.Concat(state.Configs).Select(file => file.Spec.Labels))
             .Where(labels => StackNames.Of(labels) == StackNames.Applied).Select(StackNames.OriginOf).OfType<string>();
 
-    private IEnumerable<StackRequest> Writes()
+    private IEnumerable<StackRequest> ConfigRequests()
     {
         var (api, kind) = (Step.Run.Api, TaskFileClient.Config);
         foreach (var (origin, config) in Configs)
             if (_stored.GetValueOrDefault(origin) is not { } stored)
-                yield return Write("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
+                yield return ConfigRequest("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
             else if (!stored.Has(config))
-                yield return Write(
+                yield return ConfigRequest(
                     "rotate", origin, config, ct => api.CreateFileVersionAsync(kind, stored.Config.Id, config, ct));
         foreach (var (origin, stored) in _stored)
             if (Removed.Contains(origin) && !Configs.ContainsKey(origin))
-                yield return Write(
+                yield return ConfigRequest(
                     "remove", origin, null, ct => api.RemoveFileAsync(kind, stored.Config.Id, ct));
     }
 
-    private StackRequest Write(
+    private StackRequest ConfigRequest(
         string verb, string origin, TaskFileSpecDto? config, Func<CancellationToken, Task> send)
     {
         var name = (_stored.GetValueOrDefault(origin)?.Config.Spec ?? config)!.Name!;

@@ -16,18 +16,18 @@ internal sealed record AppliedPlan(
     /// <param name="maySkip">whether the object with this origin may be left out</param>
     /// <exception cref="ComposeException">errors in the other objects</exception>
     public static AppliedPlan Of(
-        string ns, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> given, Func<string, bool> maySkip,
+        string ns, IEnumerable<StoredObject> stored, IReadOnlyList<Manifest> incoming, Func<string, bool> maySkip,
         IReadOnlyList<ExistingObject> existing, GatewayPortsDto gateway)
     {
         var objects = stored.ToDictionary(obj => obj.Source.Path, StringComparer.Ordinal);
-        var read = new Dictionary<string, Manifest>(StringComparer.Ordinal);
+        var parsed = new Dictionary<string, Manifest>(StringComparer.Ordinal);
         var invalid = ImmutableDictionary.CreateBuilder<string, ComposeProblem>(StringComparer.Ordinal);
         while (true)
             try
             {
-                foreach (var (path, obj) in objects.Where(pair => !read.ContainsKey(pair.Key)))
-                    read[path] = obj.Read();
-                return Translate(ns, objects.Keys.Select(path => read[path]).Concat(given), existing, gateway)
+                foreach (var (path, obj) in objects.Where(pair => !parsed.ContainsKey(pair.Key)))
+                    parsed[path] = obj.Read();
+                return Translate(ns, objects.Keys.Select(path => parsed[path]).Concat(incoming), existing, gateway)
                     with { Invalid = invalid.ToImmutable() };
             }
             catch (ComposeException e)

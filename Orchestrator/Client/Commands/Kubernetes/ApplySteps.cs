@@ -17,7 +17,7 @@ internal sealed class ApplySteps
     private readonly StackState _state;
     private readonly AppliedPlan _before;
     private readonly AppliedPlan _after;
-    private readonly HashSet<string> _named;
+    private readonly HashSet<string> _targets;
     private readonly IReadOnlyCollection<string> _deleted;
     private readonly Func<Manifest?, AppliedPlan> _translateWithout;
 
@@ -27,19 +27,19 @@ internal sealed class ApplySteps
         string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
     {
         (_state, _deleted) = (state, deleted);
-        _named = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deleted];
+        _targets = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deleted];
         var stored = StoredObject.In(state);
         var existing = ExistingObjects.In(ns, state, StackNames.Applied);
         _before = AppliedPlan.Of(ns, stored, [], _ => true, existing, state.Gateway);
         // Other commands have removed the services of these objects, which must not be created again.
         Orphaned = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
-        var kept = stored.Where(obj => !_named.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
+        var kept = stored.Where(obj => !_targets.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
         _translateWithout = omitted => AppliedPlan.Of(
             ns, kept, [.. given.Where(obj => obj != omitted)], _before.Invalid.ContainsKey, existing,
             state.Gateway);
         _after = _translateWithout(null);
-        Plan = Select();
+        Plan = PlanToSend();
     }
 
     /// <summary>The origins of stored workloads that have no service.</summary>
@@ -49,14 +49,14 @@ internal sealed class ApplySteps
     public StackPlan Plan { get; }
 
     /// <summary>The quota update, in which -1 removes a limit; null unless a ResourceQuota is a target.</summary>
-    public QuotaDto? Quota => !_named.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
+    public QuotaDto? Quota => !_targets.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
         ? null
         : new QuotaDto
         {
-            NanoCpus = Limit(quota => quota.NanoCpus),
-            MemoryBytes = Limit(quota => quota.MemoryBytes),
-            Tasks = Limit(quota => quota.Tasks),
-            Ports = Limit(quota => quota.Ports),
+            NanoCpus = LimitUpdate(quota => quota.NanoCpus),
+            MemoryBytes = LimitUpdate(quota => quota.MemoryBytes),
+            Tasks = LimitUpdate(quota => quota.Tasks),
+            Ports = LimitUpdate(quota => quota.Ports),
         };
 
     /// <summary>The warnings that earlier commands have not shown, and one per invalid stored object.</summary>
@@ -76,7 +76,7 @@ internal sealed class ApplySteps
 
     /// <summary>Workloads that are not targets, but would lose a volume or host path that they mount now.</summary>
     public IEnumerable<ServiceSpecDto> StorageChanges => Plan.Services.Select(service => service.Spec)
-        .Where(spec => !IsNamed(spec.Labels) && Storage(LiveService(spec.Name)!.Spec).Except(Storage(spec)).Any());
+        .Where(spec => !IsTarget(spec.Labels) && DataOf(LiveService(spec.Name)!.Spec).Except(DataOf(spec)).Any());
 
     /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
     public IEnumerable<string> MissingPolicies => _after.Invalid
@@ -96,7 +96,7 @@ internal sealed class ApplySteps
         }
 
         static IEnumerable<string?> Sources(AppliedPlan plan) =>
-            plan.Stack.Services.SelectMany(service => Storage(service.Spec));
+            plan.Stack.Services.SelectMany(service => DataOf(service.Spec));
     }
 
     /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
@@ -107,12 +107,12 @@ internal sealed class ApplySteps
         // The translation need not list the files of a stored Secret or ConfigMap, so only targets lose any.
         return steps with
         {
-            Removed = steps.Removed.RemoveAll(service => !IsNamed(service.Spec.Labels)
+            Removed = steps.Removed.RemoveAll(service => !IsTarget(service.Spec.Labels)
                 && _before.Stack.Services.All(old => old.Spec.Name != service.Spec.Name)),
-            RemovedNames = steps.RemovedNames.RemoveAll(name => !IsNamed(name.Spec.Labels)
+            RemovedNames = steps.RemovedNames.RemoveAll(name => !IsTarget(name.Spec.Labels)
                 && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
             RemovedBackups = steps.RemovedBackups.RemoveAll(policy =>
-                !_before.Stack.Backups.Any(old => old.Policy.Volume == policy.Volume && _named.Contains(old.Origin))),
+                !_before.Stack.Backups.Any(old => old.Policy.Volume == policy.Volume && _targets.Contains(old.Origin))),
             RemovedSecrets = Removed(steps.RemovedSecrets, state.Secrets),
             RemovedConfigs = Removed(steps.RemovedConfigs, state.Configs),
         };
@@ -120,25 +120,25 @@ internal sealed class ApplySteps
         // A file of a deleted object is still in the translation if a workload refers to it by its key.
         ImmutableArray<TaskFileDto> Removed(ImmutableArray<TaskFileDto> dropped, IReadOnlyList<TaskFileDto> all) =>
         [
-            .. dropped.Where(file => IsNamed(file.Spec.Labels)).Union(all.Where(file =>
+            .. dropped.Where(file => IsTarget(file.Spec.Labels)).Union(all.Where(file =>
                 StackNames.Of(file.Spec.Labels) == StackNames.Applied
                 && _deleted.Contains(StackNames.OriginOf(file.Spec.Labels)))),
         ];
     }
 
-    private static IEnumerable<string?> Storage(ServiceSpecDto spec) => spec.Mounts()
+    private static IEnumerable<string?> DataOf(ServiceSpecDto spec) => spec.Mounts()
         .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
         .Select(mount => mount.Source).Where(source => source is not null);
 
-    private StackPlan Select()
+    private StackPlan PlanToSend()
     {
         ImmutableArray<PlannedService> services = [.. _after.Stack.Services.Select(ToSend).OfType<PlannedService>()];
-        var names = _after.Stack.ServiceNames.RemoveAll(name => !IsSent(name.Spec));
+        var names = _after.Stack.ServiceNames.RemoveAll(name => !ShouldSend(name.Spec));
         return _after.Stack with
         {
             Services = services,
             ServiceNames = names,
-            Backups = _after.Stack.Backups.RemoveAll(backup => !_named.Contains(backup.Origin)),
+            Backups = _after.Stack.Backups.RemoveAll(backup => !_targets.Contains(backup.Origin)),
             Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
             Secrets = Files(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
             Configs = Files(_after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
@@ -149,7 +149,7 @@ internal sealed class ApplySteps
     private PlannedService? ToSend(PlannedService service)
     {
         var name = service.Spec.Name;
-        if (IsNamed(service.Spec.Labels))
+        if (IsTarget(service.Spec.Labels))
             return service;
         // A stored object alone creates nothing: a user with fewer permissions may have written it.
         if (_before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is not { } before
@@ -160,10 +160,10 @@ internal sealed class ApplySteps
         var raisesMinimum = after.Mode is { Replicated.Replicas: null }
             && service.MinReplicas > (before.MinReplicas ?? 0);
         // An autoscaler that is a target is compared with the live service, not with the stored autoscaler.
-        var basis = HasNamedAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
-        if (!raisesMinimum && SpecMerge.AreSame(basis, after))
+        var baseline = HasTargetAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
+        if (!raisesMinimum && SpecMerge.AreSame(baseline, after))
             return null;
-        var merged = SpecMerge.Onto(live.Spec, basis, after);
+        var merged = SpecMerge.Onto(live.Spec, baseline, after);
         return service with { Spec = raisesMinimum ? merged with { Mode = after.Mode } : merged };
     }
 
@@ -171,9 +171,9 @@ internal sealed class ApplySteps
         service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
         && new KubeWorkload(service).Name.Kind != KubeKind.CronJob;
 
-    private bool HasNamedAutoscaler(ServiceSpecDto spec) =>
+    private bool HasTargetAutoscaler(ServiceSpecDto spec) =>
         spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
-        && _named.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
+        && _targets.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
 
     private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec)
     {
@@ -187,9 +187,9 @@ internal sealed class ApplySteps
             || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
     }
 
-    private bool IsSent(ServiceNameSpecDto name)
+    private bool ShouldSend(ServiceNameSpecDto name)
     {
-        if (IsNamed(name.Labels))
+        if (IsTarget(name.Labels))
             return true;
         if (_before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before)
             return true;
@@ -208,18 +208,18 @@ internal sealed class ApplySteps
         var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
         return
         [
-            .. planned.Where(file => IsNamed(file.Request?.Labels) || names.Contains(file.Name)
+            .. planned.Where(file => IsTarget(file.Request?.Labels) || names.Contains(file.Name)
                     || services.Any(service => isUsed(service.Spec, file.Name)))
-                .Select(file => IsNamed(file.Request?.Labels) ? file : file with { Request = null })
+                .Select(file => IsTarget(file.Request?.Labels) ? file : file with { Request = null })
                 .UnionBy(references, file => file.Name),
         ];
     }
 
-    private long? Limit(Func<QuotaDto, long?> read) =>
+    private long? LimitUpdate(Func<QuotaDto, long?> read) =>
         read(_after.Quota ?? new()) ?? (read(_before.Quota ?? new()) is null ? null : -1);
 
-    private bool IsNamed(IReadOnlyDictionary<string, string>? labels) =>
-        StackNames.OriginOf(labels) is { } origin && _named.Contains(origin);
+    private bool IsTarget(IReadOnlyDictionary<string, string>? labels) =>
+        StackNames.OriginOf(labels) is { } origin && _targets.Contains(origin);
 
     private ServiceDto? LiveService(string? name) => _state.Services
         .FirstOrDefault(service => service.Spec.Name == name && StackNames.Of(service) == StackNames.Applied);

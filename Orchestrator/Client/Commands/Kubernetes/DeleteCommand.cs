@@ -85,10 +85,10 @@ internal static class DeleteCommand
         var origins = AppliedNamespace.OriginsIn(state);
         var applied = names.Where(name => origins.Contains(name.Origin)).ToList();
         // Match only the name that "get" shows: by alias, a repeated command would delete another stack's object.
-        var others = onlyApplied ? [] : names.Except(applied).ToList();
+        var notApplied = onlyApplied ? [] : names.Except(applied).ToList();
         var workloads = state.Services.Select(service => new KubeWorkload(service))
-            .Where(workload => others.Contains(workload.Name)).ToList();
-        var serviceNames = state.Names.Where(name => others.Contains(NameOf(name))).ToList();
+            .Where(workload => notApplied.Contains(workload.Name)).ToList();
+        var serviceNames = state.Names.Where(name => notApplied.Contains(NameOf(name))).ToList();
         var change = await AppliedNamespace.PreviewDeleteAsync(
             targets, ns, state, [.. applied.Select(name => name.Origin)], ct);
         change.AlsoRemove([.. workloads.Select(workload => workload.Service)], serviceNames);
@@ -108,18 +108,18 @@ internal static class DeleteCommand
         var isFound = deletion.Found.Contains(name);
         if (!isFound && name.Kind == KubeKind.Pod && deletion.Change is not null && !run.Has(KubectlFlags.Files))
             isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRun is not null, ct);
-        var data = name.Kind == KubeKind.Claim && deletion.Change is not null
+        var dataNote = name.Kind == KubeKind.Claim && deletion.Change is not null
             ? await DataNoteAsync(targets.In(deletion.Ns), name, isFound, ct)
             : null;
         if (!isFound && !run.IsOn(IgnoreMissing))
-            throw name.NotFound(data ?? HintFor(name, deletion.Change?.State ?? new StackState()));
+            throw name.NotFound(dataNote ?? HintFor(name, deletion.Change?.State ?? new StackState()));
         if (isFound && name.Kind == KubeKind.Namespace && dryRun is null)
             await RemoveNamespaceAsync(targets, name.Name, ct);
         if (isFound)
             run.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{dryRun}");
         await run.Out.FlushAsync(ct);
-        if (data is not null)
-            run.Error.WriteLine(targets.In(deletion.Ns).Hints.Apply(data));
+        if (dataNote is not null)
+            run.Error.WriteLine(targets.In(deletion.Ns).Hints.Apply(dataNote));
         else if (isFound && name.Kind == KubeKind.PersistentVolume)
             run.Error.WriteLine($"No data of {name} was deleted.");
     }

@@ -25,10 +25,10 @@ internal sealed class HelmRelease
     private readonly string _digest = "";
     private readonly string _action = HelmHook.Upgrade;
     private readonly bool _forcesUpgrade;
-    private readonly bool _isUnfinished;
+    private readonly bool _isInstalling;
     private readonly bool _repeatsRelease;
 
-    /// <param name="missed">an earlier plan for which <see cref="MissesUpgrade"/> is true; forces an upgrade</param>
+    /// <param name="missed">an earlier plan for which <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
     public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? missed = null)
     {
         (_namespace, _forcesUpgrade) = (ns, missed is not null);
@@ -38,8 +38,8 @@ internal sealed class HelmRelease
         if (ns.Hooks.IsEmpty)
             return;
         var deployed = ServicesInFiles();
-        _isUnfinished = _live.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
-        if (!_isUnfinished)
+        _isInstalling = _live.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
+        if (!_isInstalling)
             Plan = Plan with
             {
                 Secrets = KeepHookData(Plan.Secrets, state.Secrets),
@@ -50,7 +50,7 @@ internal sealed class HelmRelease
         _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
         var repeatsInstall = !_forcesUpgrade && deployed.Count > 0
             && deployed.TrueForAll(item => item.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
-        if (_isUnfinished || repeatsInstall)
+        if (_isInstalling || repeatsInstall)
             _action = HelmHook.Install;
         var hooks = HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"));
         _repeatsRelease = repeatsInstall || hooks.Any(hook => ReusableRunId(hook.Spec.Name!) is not null);
@@ -64,7 +64,7 @@ internal sealed class HelmRelease
     /// or config, a setting of a Service, or the image behind a tag.
     /// </summary>
     /// <param name="steps">the steps of <see cref="Plan"/>, with their images resolved</param>
-    public bool MissesUpgrade(StackSteps steps) => _repeatsRelease && !_isUnfinished && HasOtherChanges(steps);
+    public bool NeedsUpgrade(StackSteps steps) => _repeatsRelease && !_isInstalling && HasOtherChanges(steps);
 
     private static bool HasOtherChanges(StackSteps steps) =>
         steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)

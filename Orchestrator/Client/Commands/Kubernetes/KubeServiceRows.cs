@@ -8,12 +8,12 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class KubeServiceRows
 {
     public static IEnumerable<KubeRow> Of(IReadOnlyList<ServiceNameDto> names, IReadOnlyList<ServiceDto> services) =>
-        names.Select(name => OfName(name, services)).UnionBy(
+        names.Select(name => OfServiceName(name, services)).UnionBy(
             services.Where(service => StackNames.OriginOf(service.Spec.Labels) is null && service.JobStatus is null)
-                .Select(OfService),
+                .Select(OfNativeService),
             row => row.Name);
 
-    private static KubeRow OfName(ServiceNameDto name, IReadOnlyList<ServiceDto> services)
+    private static KubeRow OfServiceName(ServiceNameDto name, IReadOnlyList<ServiceDto> services)
     {
         var spec = ServiceNameRules.WithDefaults(name.Spec);
         var published = (
@@ -33,11 +33,11 @@ internal static class KubeServiceRows
             WideCells = [("WORKLOADS", KubeRow.List(spec.Services!))],
         };
         var address = spec.Headless ? "None" : name.Addresses is [var first, ..] ? first : null;
-        return With(row, address, [.. ports], spec.ExternalName);
+        return WithPorts(row, address, [.. ports], spec.ExternalName);
     }
 
     /// <summary>For a service that is not from a manifest, and so has its own DNS name and address.</summary>
-    private static KubeRow OfService(ServiceDto service)
+    private static KubeRow OfNativeService(ServiceDto service)
     {
         var row = new KubeRow(new KubeName(KubeKind.Service, service.Spec.Name ?? ""), service.Id, service.CreatedAt)
         {
@@ -45,10 +45,10 @@ internal static class KubeServiceRows
         };
         var ports = (service.Endpoint.Ports ?? []).Select(
             port => new KubePort(port.TargetPort, port.TargetPort, port.Protocol ?? "tcp", port.PublishedPort));
-        return With(row, service.Endpoint.VirtualIps is [.., var last] ? last.Addr : "None", [.. ports], null);
+        return WithPorts(row, service.Endpoint.VirtualIps is [.., var last] ? last.Addr : "None", [.. ports], null);
     }
 
-    private static KubeRow With(KubeRow row, string? address, KubePort[] ports, string? external)
+    private static KubeRow WithPorts(KubeRow row, string? address, KubePort[] ports, string? external)
     {
         address = address?.Split('/')[0];
         var type = external is not null ? "ExternalName" : ports.Any(port => port.Node > 0) ? "NodePort" : "ClusterIP";

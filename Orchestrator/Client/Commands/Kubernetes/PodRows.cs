@@ -37,14 +37,14 @@ internal static class PodRows
         foreach (var slot in tasks.GroupBy(task => TextFormat.Slot(task) ?? task.NodeId ?? ""))
         {
             var ordered = slot.OrderByDescending(IsActive).ThenByDescending(task => task.CreatedAt).ToList();
-            var shown = ordered.Where(task => !HasEnded(task) || (task == ordered[0] && IsResult(task)));
-            var hasFailed = ordered.Find(HasEnded)?.Status.State is "failed" or "rejected";
+            var shown = ordered.Where(task => !HasEnded(task) || (task == ordered[0] && HasOutcome(task)));
+            var lastFailed = ordered.Find(HasEnded)?.Status.State is "failed" or "rejected";
             foreach (var task in shown)
             {
                 var name = task == ordered[0]
                     ? $"{workload.Service.Spec.Name}.{hosts.GetValueOrDefault(slot.Key, slot.Key)}"
                     : $"{workload.Service.Spec.Name}.{slot.Key}.{task.Id}";
-                var row = Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), hasFailed);
+                var row = Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), lastFailed);
                 yield return task == ordered[0] && workload.Name.Kind == KubeKind.StatefulSet
                     ? WithOrdinal(row, workload, KubeRow.Count(task.Slot - 1))
                     : row;
@@ -62,13 +62,13 @@ internal static class PodRows
     private static bool HasEnded(TaskDto task) =>
         task.Status.State is "complete" or "shutdown" or "failed" or "rejected" or "remove" or "orphaned";
 
-    private static bool IsResult(TaskDto task) =>
+    private static bool HasOutcome(TaskDto task) =>
         task.DesiredState != "remove" && task.Status.State is "complete" or "failed" or "rejected";
 
-    private static KubeRow Row(KubeWorkload workload, TaskDto task, string name, string? host, bool hasFailed)
+    private static KubeRow Row(KubeWorkload workload, TaskDto task, string name, string? host, bool lastFailed)
     {
         var containers = ContainersOf(workload.Service.Spec, task.Spec).ToList();
-        var others = task.Status.Containers ?? [];
+        var statuses = task.Status.Containers ?? [];
         var ready = IsReady(task) ? containers.Count : ReadySidecars(task);
         var failures = long.TryParse(
             task.Labels?.GetValueOrDefault(LabelNames.RestartFailures), CultureInfo.InvariantCulture, out var count)
@@ -85,8 +85,8 @@ internal static class PodRows
             Cells =
             [
                 ("READY", $"{KubeRow.Count(ready)}/{KubeRow.Count(containers.Count)}"),
-                ("STATUS", StatusOf(task, hasFailed && failures > 0)),
-                ("RESTARTS", KubeRow.Count(failures + others.Sum(item => item.Restarts))),
+                ("STATUS", StatusOf(task, lastFailed && failures > 0)),
+                ("RESTARTS", KubeRow.Count(failures + statuses.Sum(item => item.Restarts))),
             ],
             WideCells = [("IP", address ?? KubeRow.None), ("NODE", host ?? KubeRow.None)],
             Problem = IsActive(task) || HasEnded(task) ? task.Status.Err : null,

@@ -68,7 +68,7 @@ internal sealed class AddPlanner(
     public AddPlan Plan(string name, MachineFacts facts, InfoDto? info, bool initsCluster)
     {
         if (info is { Swarm.LocalNodeState: not "inactive" })
-            return OfMember(facts, info.Swarm);
+            return PlanForMember(facts, info.Swarm);
         List<string> problems = [], warnings = [];
         var joinStep = asManagers ? MembershipStep.JoinAsManager : MembershipStep.JoinAsWorker;
         var step = initsCluster ? MembershipStep.Init : joinStep;
@@ -109,7 +109,7 @@ internal sealed class AddPlanner(
     }
 
     /// <summary>The addresses from which a host may connect to the other nodes.</summary>
-    public IEnumerable<IPAddress> CandidatesOf(MachineFacts facts) =>
+    public IEnumerable<IPAddress> CandidateAddresses(MachineFacts facts) =>
         facts.Addresses.Where(Matches).Select(local => local.Address);
 
     private void CheckHostname(string hostname, List<string> problems)
@@ -126,7 +126,7 @@ internal sealed class AddPlanner(
         ?? nodes.Where(node => node.Status.State == "ready" && node.Status.Addr == address.ToString())
             .Select(NameSearch.NameOf).FirstOrDefault();
 
-    private AddPlan OfMember(MachineFacts facts, SwarmInfoDto local)
+    private AddPlan PlanForMember(MachineFacts facts, SwarmInfoDto local)
     {
         if (local.LocalNodeState == "locked")
             throw new CliException(

@@ -137,11 +137,11 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
                 await group.TryAsync(manager, () => context.CreateAsync(ct));
         }
         // Managers join one at a time: each must become a voter before the next one is added.
-        var others = group.Working.Where(machine => machine != manager).ToLookup(machine =>
+        var byIsManager = group.Working.Where(machine => machine != manager).ToLookup(machine =>
             _plans[machine].Membership is MembershipStep.JoinAsManager or MembershipStep.Promote);
-        foreach (var machine in others[true])
+        foreach (var machine in byIsManager[true])
             await group.TryAsync(machine, () => JoinAsync(machine, cluster, ct));
-        await group.InParallelAsync(others[false], machine => JoinAsync(machine, cluster, ct), ct);
+        await group.InParallelAsync(byIsManager[false], machine => JoinAsync(machine, cluster, ct), ct);
     }
 
     private void Plan(AddPlanner planner, Machine machine, bool isFounder)

@@ -55,7 +55,7 @@ internal sealed class MachineFirewalls(
             return [planned];
         var known = AddressesOf(nodes).Concat(plans.Values.Select(plan => plan.Advertise))
             .FirstOrDefault(address => address is not null);
-        return planner.CandidatesOf(machine.Facts)
+        return planner.CandidateAddresses(machine.Facts)
             .Where(address => known is null || address.AddressFamily == known.AddressFamily);
     }
 

@@ -9,7 +9,7 @@ internal static class PodClient
 {
     /// <summary>Checks the spec's newest feature, which implies the older ones. Without any, sends nothing.</summary>
     public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
-        (NewestOptionOf(spec), FeatureOf(spec.TaskTemplate)) switch
+        (NewestOptionOf(spec), PodFeatureOf(spec.TaskTemplate)) switch
         {
             (null or { RequiredFormat: Formats.Pods }, { } feature) => api.RequirePodsAsync(feature, ct),
             ({ } option, _) => api.RequireFormatAsync(option.RequiredFormat, option.Flag, ct),
@@ -34,7 +34,7 @@ internal static class PodClient
             () => api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct),
             e => e.Status is 404 or 501) ?? new FeaturesDto();
 
-    private static string? FeatureOf(TaskSpecDto? task) => task switch
+    private static string? PodFeatureOf(TaskSpecDto? task) => task switch
     {
         { Pod.Containers.Count: > 0 } => "init containers and sidecars",
         { ContainerSpec.Mounts: { } mounts }

@@ -23,16 +23,16 @@ internal static class PodImages
         var when = ImageFlags.WhenToResolve(run);
         foreach (var podContainer in spec.PodContainers())
         {
-            var view = AsService(podContainer);
-            var (container, old) = (view.Container(), before.GetValueOrDefault(podContainer.Name!));
-            var isNamed = container.Image != old;
+            var wrapper = AsService(podContainer);
+            var (container, old) = (wrapper.Container(), before.GetValueOrDefault(podContainer.Name!));
+            var isSpecified = container.Image != old;
             var isNewTag = old is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(old);
             if (when == ImageFlags.Changed && !isNewTag)
                 container.Image = old;
-            var resolves = await ImagePinning.ShouldResolveAsync(run, view, when, isNamed, isNewTag, ct);
+            var shouldPin = await ImagePinning.ShouldResolveAsync(run, wrapper, when, isSpecified, isNewTag, ct);
             var header = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
-            if (resolves)
-                await ImagePinning.PinAsync(run, view, isNamed, header, isNewTag ? null : old, ct);
+            if (shouldPin)
+                await ImagePinning.PinAsync(run, wrapper, isSpecified, header, isNewTag ? null : old, ct);
         }
         return auth;
     }

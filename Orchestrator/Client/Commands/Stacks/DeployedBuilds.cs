@@ -18,13 +18,13 @@ internal static class DeployedBuilds
     public static async Task<StackPlan> PlanAsync(Invocation run, ComposeInput input, CancellationToken ct)
     {
         // The first pass collects the generated image names of services that have "build" but no "image".
-        var unnamed = new HashSet<string>(StringComparer.Ordinal);
+        var generated = new HashSet<string>(StringComparer.Ordinal);
         StackPlan? plan = null;
         try
         {
             plan = StackPlanner.Plan(input with { IsBuildDeployed = RecordAsMissing });
         }
-        catch (ComposeException) when (unnamed.Count > 0)
+        catch (ComposeException) when (generated.Count > 0)
         {
             // A service without "image" is valid only if it has been built before.
         }
@@ -33,7 +33,7 @@ internal static class DeployedBuilds
         // With --resolve-image always, a named image is looked up again: it may come from a registry or "image push".
         var resolves = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
         var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
-            .Where(image => (image.Built && !resolves) || unnamed.Contains(KeyOf(image.Name)))
+            .Where(image => (image.Built && !resolves) || generated.Contains(KeyOf(image.Name)))
             .ToLookup(image => KeyOf(image.Name));
         plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => deployed.Contains(KeyOf(image)) });
         // If several services have deployed an image name, each prefers its own image.
@@ -41,12 +41,12 @@ internal static class DeployedBuilds
             foreach (var container in spec.TaskTemplate.Containers())
                 if (container.Image is { } name && plan.BuildableImages.Contains(name)
                     && deployed[KeyOf(name)].MaxBy(image => image.Service == spec.Name) is { } kept)
-                    Keep(run, spec, container, kept);
+                    UseDeployedImage(run, spec, container, kept);
         return plan;
 
         bool RecordAsMissing(string image)
         {
-            unnamed.Add(KeyOf(image));
+            generated.Add(KeyOf(image));
             return false;
         }
     }
@@ -55,7 +55,7 @@ internal static class DeployedBuilds
     private static string KeyOf(string image) =>
         ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
 
-    private static void Keep(
+    private static void UseDeployedImage(
         Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto kept)
     {
         container.Image = kept.Image;

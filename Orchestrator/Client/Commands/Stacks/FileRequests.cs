@@ -21,7 +21,7 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
             Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
             Phase = DeploymentPhases.Finish, Lines = [$"Removing {kind.Name} {file.Spec.Name}"],
             Query = new Dictionary<string, string> { ["retain"] = "1" },
-            Tolerates = error => IsKept(error) && error.ConflictsWith.Count == 0,
+            Tolerates = error => IsStillNeeded(error) && error.ConflictsWith.Count == 0,
         };
 
     public static void WarnNotRemoved(Invocation run, string file, string? reason) =>
@@ -82,12 +82,12 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
         {
             await ns.Run.Api.PruneFileAsync(kind, file.Id, ct);
         }
-        catch (CliException e) when (IsKept(e))
+        catch (CliException e) when (IsStillNeeded(e))
         {
             WarnNotRemoved(ns.Run, $"{kind.Name} {file.Spec.Name}", e.Message);
         }
     }
 
     /// <summary>A file in use is no error while services are deployed: a failed update rolls back to it.</summary>
-    private bool IsKept(CliException error) => error.Code == ErrorCodes.InUse && !ns.Steps.Services.IsEmpty;
+    private bool IsStillNeeded(CliException error) => error.Code == ErrorCodes.InUse && !ns.Steps.Services.IsEmpty;
 }

@@ -21,7 +21,7 @@ internal static class LegacyDeployment
         StackPreview.MapServicesAsync(ns.Plan, ns.Steps, async step =>
         {
             if (step.Wanted.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
-                await ns.Existing.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
+                await ns.ExistingRun.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
             // Resuming a paused update would make these managers promote its canary.
             if (step.Wanted.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
                 step = step with { Resumes = false };
@@ -72,7 +72,7 @@ internal static class LegacyDeployment
     private static async Task<IReadOnlyList<string>> ReviewAsync(
         NamespaceStep ns, ServiceStep step, CancellationToken ct)
     {
-        var run = ns.Existing;
+        var run = ns.ExistingRun;
         // Versions before 0.3 have no plugins.
         var review = await OptionalCall.TryAsync(
             () => run.Api.ReviewServiceAsync(step.Wanted, ns.IsNew ? ns.Name : null, ct),
@@ -90,7 +90,7 @@ internal static class LegacyDeployment
                 return step with { Placement = await run.Api.PlanPlacementAsync(spec, skipsAdmission: true, ct) };
             var change = await run.Api.CompareServiceAsync(step.Before with { Spec = spec }, skipsAdmission: true, ct);
             var omitted = UnpreviewedChanges(step.Wanted, steps).ToImmutableArray();
-            return step with { Change = omitted.IsEmpty ? change : With(change, omitted, step.Wanted) };
+            return step with { Change = omitted.IsEmpty ? change : WithChanges(change, omitted, step.Wanted) };
         }
         // The deployment's other changes may resolve these errors, so they do not fail the preview.
         catch (CliException e) when (e.ExitCode == ExitCode.Conflict
@@ -127,11 +127,11 @@ internal static class LegacyDeployment
         var networks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         return (wanted.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))
             .Select(network => new SpecChangeDto { Field = Networks, After = network.Target })
-            .Concat(Files(Secrets, wanted.SecretNames(), steps.Secrets))
-            .Concat(Files(Configs, wanted.ConfigNames(), steps.Configs));
+            .Concat(FileChanges(Secrets, wanted.SecretNames(), steps.Secrets))
+            .Concat(FileChanges(Configs, wanted.ConfigNames(), steps.Configs));
     }
 
-    private static IEnumerable<SpecChangeDto> Files(
+    private static IEnumerable<SpecChangeDto> FileChanges(
         string field, IEnumerable<string> names, ImmutableArray<FileStep> steps) =>
         from name in names
         join step in steps on name equals step.Name
@@ -144,7 +144,7 @@ internal static class LegacyDeployment
         };
 
     /// <summary>A new network, secret or config replaces all tasks, but new content does not rerun a job.</summary>
-    private static ServiceChangeDto With(
+    private static ServiceChangeDto WithChanges(
         ServiceChangeDto change, ImmutableArray<SpecChangeDto> more, ServiceSpecDto wanted)
     {
         var isJob = wanted.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };

@@ -24,12 +24,12 @@ internal static class ManifestSteps
         {
             var state = states.GetValueOrDefault(ns.Namespace)
                 ?? await targets.ReadStateAsync(ns.Namespace, ns.IsDefined, ct);
-            steps.Add(await StepAsync(targets, ns, state, prunes, ct));
+            steps.Add(await DiffNamespaceAsync(targets, ns, state, prunes, ct));
         }
         return steps;
     }
 
-    private static async Task<NamespaceStep> StepAsync(
+    private static async Task<NamespaceStep> DiffNamespaceAsync(
         TargetNamespaces targets, NamespacePlan ns, StackState state, bool prunes, CancellationToken ct)
     {
         var run = targets.In(ns.Namespace);
@@ -37,7 +37,7 @@ internal static class ManifestSteps
         state = await state.CompareSecretsAsync(run, release.Plan, ct);
         var step = await CheckAsync(release);
         // What looked like a repeat of the last Helm release changes a secret or an image, say: plan an upgrade.
-        if (release.MissesUpgrade(step.Steps))
+        if (release.NeedsUpgrade(step.Steps))
             step = await CheckAsync(new HelmRelease(ns, state, missed: release));
         ComposeFiles.Warn(run, ChartPasswords.Warnings(ns, step.Steps));
         return step;

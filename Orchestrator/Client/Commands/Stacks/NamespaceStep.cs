@@ -24,5 +24,5 @@ internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps s
     public bool IsEmpty => !IsNew && Quota is null && Steps.IsEmpty;
 
     /// <summary>The command for requests that precede the namespace's creation: those use the default one.</summary>
-    public Invocation Existing => IsNew ? run.In(TargetNamespaces.Default) : run;
+    public Invocation ExistingRun => IsNew ? run.In(TargetNamespaces.Default) : run;
 }

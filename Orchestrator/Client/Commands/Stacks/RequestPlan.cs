@@ -24,7 +24,7 @@ internal static class RequestPlan
     {
         if (requests.Count == 0)
             return new();
-        deployment = deployment with { Requests = Describe(requests, isSubmission) };
+        deployment = deployment with { Requests = ToDtos(requests, isSubmission) };
         if (await RequestAsync(run, deployment, isSubmission, ct) is not { } plan)
             return null;
         foreach (var (request, result) in requests.Zip(plan.Results))
@@ -97,7 +97,7 @@ internal static class RequestPlan
         }
     }
 
-    private static List<DeploymentRequestDto> Describe(IReadOnlyList<StackRequest> requests, bool isSubmission)
+    private static List<DeploymentRequestDto> ToDtos(IReadOnlyList<StackRequest> requests, bool isSubmission)
     {
         var indexes = requests.Index().ToDictionary(pair => pair.Item, pair => pair.Index);
         return

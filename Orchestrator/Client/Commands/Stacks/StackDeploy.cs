@@ -127,7 +127,7 @@ internal static class StackDeploy
                 steps.Services.Where(step => !step.IsSent).Select(step => step.Name).ToHashSet(StringComparer.Ordinal),
                 run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
         if (exitCode == ExitCode.Ok && !run.IsOn("--detach"))
-            await StackPaths.RequireAppliedFilesAsync(run, steps, ct);
+            await StackPaths.VerifyUploadsAsync(run, steps, ct);
         if (exitCode == ExitCode.Ok)
             await ServiceUrls.ReportAsync(run, steps.Services.Select(step => step.Wanted), service: null, ct);
         return (exitCode, exitCode == ExitCode.Ok && !watcher.AwaitsPromotion);

@@ -9,9 +9,9 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 internal sealed class StackDeployment
 {
-    private readonly IReadOnlyList<NamespaceStep> _steps;
-    private readonly List<StackRequests> _parts;
-    private readonly List<StackRequest> _last;
+    private readonly IReadOnlyList<NamespaceStep> _namespaces;
+    private readonly List<StackRequests> _requestSets;
+    private readonly List<StackRequest> _finishing;
     private readonly DeploymentLog _log;
     private readonly List<StackRequest> _deferred = [];
     private IReadOnlyList<StackRequest>? _ordered; // null unless the managers have validated and ordered the requests
@@ -22,9 +22,9 @@ internal sealed class StackDeployment
     /// <param name="last">further requests of <see cref="DeploymentPhases.Finish"/></param>
     public StackDeployment(IReadOnlyList<NamespaceStep> steps, TextWriter log, params IEnumerable<StackRequest> last)
     {
-        (_steps, _last) = (steps, [.. last]);
-        _parts = [.. steps.Select(ns => new StackRequests(ns))];
-        var namespaceOf = steps.Zip(_parts)
+        (_namespaces, _finishing) = (steps, [.. last]);
+        _requestSets = [.. steps.Select(ns => new StackRequests(ns))];
+        var namespaceOf = steps.Zip(_requestSets)
             .SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
     }
@@ -37,26 +37,26 @@ internal sealed class StackDeployment
 
     /// <summary>The command context for API calls. Prefers one without a namespace, which requests inherit.</summary>
     private Invocation Run =>
-        (_steps.FirstOrDefault(ns => ns.Existing.Address.Namespace is null) ?? _steps[0]).Existing;
+        (_namespaces.FirstOrDefault(ns => ns.ExistingRun.Address.Namespace is null) ?? _namespaces[0]).ExistingRun;
 
     private DeploymentDto Header =>
-        new() { Stack = _steps[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
+        new() { Stack = _namespaces[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
 
-    private string Source => _steps[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
+    private string Source => _namespaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
     /// <summary>Changes nothing in the cluster, and completes <see cref="NamespaceStep.Steps"/>.</summary>
     /// <param name="isPreview">nothing will be sent</param>
     /// <exception cref="CliException">the managers refuse the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
     {
-        var requests = WithOuterRequests(_parts.SelectMany(part => part.All));
-        if (_steps.Count > 0 && await PlanAsync(requests, isPreview, ct) is { } plan)
+        var requests = WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
+        if (_namespaces.Count > 0 && await PlanAsync(requests, isPreview, ct) is { } plan)
         {
             _ordered = [.. plan.Order.Select(index => requests[index])];
-            _parts.ForEach(part => part.ApplyResults());
+            _requestSets.ForEach(set => set.ApplyResults());
             return;
         }
-        foreach (var ns in _steps)
+        foreach (var ns in _namespaces)
             ns.Steps = await LegacyDeployment.PreviewAsync(ns, ct);
     }
 
@@ -66,8 +66,8 @@ internal sealed class StackDeployment
     {
         if (Basis is not null && _ordered is not null && await TrySubmitAsync(submissions, waits, ct))
             return;
-        var requests = _ordered ?? WithOuterRequests(_parts.SelectMany(part => part.All));
-        _stepwise = new(_steps, requests, _ordered is not null, _log);
+        var requests = _ordered ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
+        _stepwise = new(_namespaces, requests, _ordered is not null, _log);
         await _stepwise.SendAsync(waits, ct);
     }
 
@@ -87,8 +87,8 @@ internal sealed class StackDeployment
     }
 
     /// <summary>Puts the writes of the namespaces themselves first, and the finishing requests last.</summary>
-    private List<StackRequest> WithOuterRequests(IEnumerable<StackRequest> requests) =>
-        [.. _parts.Select(part => part.Namespace).OfType<StackRequest>(), .. requests, .. _last];
+    private List<StackRequest> WithSetupAndFinish(IEnumerable<StackRequest> requests) =>
+        [.. _requestSets.Select(set => set.Namespace).OfType<StackRequest>(), .. requests, .. _finishing];
 
     private async Task<DeploymentPlanDto?> PlanAsync(List<StackRequest> requests, bool isPreview, CancellationToken ct)
     {
@@ -111,12 +111,12 @@ internal sealed class StackDeployment
     private async Task<bool> TrySubmitAsync(Submissions? submissions, bool waits, CancellationToken ct)
     {
         var inner = new List<StackRequest>();
-        foreach (var part in _parts)
-            inner.AddRange(await part.PrepareSubmissionAsync(ct));
-        var requests = WithOuterRequests(inner);
+        foreach (var set in _requestSets)
+            inner.AddRange(await set.PrepareSubmissionAsync(ct));
+        var requests = WithSetupAndFinish(inner);
         if (await (submissions?.SendAsync(SubmitAsync, ct) ?? SubmitAsync()) is not { } plan)
         {
-            _parts.ForEach(part => part.AbandonSubmission());
+            _requestSets.ForEach(set => set.AbandonSubmission());
             return false;
         }
         _revisions = plan.Revisions ?? _revisions;

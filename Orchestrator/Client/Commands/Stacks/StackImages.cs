@@ -29,13 +29,13 @@ internal static class StackImages
         var (registry, auth) = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
         if (auth == RegistryCredentials.None && before is not null)
             auth = null; // keep the stored credentials, which may still work
-        var when = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
-        await PinAsync(step.Wanted, before, when);
+        var resolveMode = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
+        await PinAsync(step.Wanted, before, resolveMode);
         foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? [])
         {
             var old = before?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
             var oldTask = old is null ? null : PodImages.AsService(old).TaskTemplate;
-            await PinAsync(PodImages.AsService(container), oldTask, when);
+            await PinAsync(PodImages.AsService(container), oldTask, resolveMode);
         }
         return step with { RegistryAuth = auth };
 
@@ -45,14 +45,14 @@ internal static class StackImages
             if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
                 return; // a host program, or pinned in the file
             var declared = spec.TaskTemplate?.Placement?.Platforms;
-            var isKept = old is not null && ImagePinning.StripDigest(old) == ImagePinning.StripDigest(image);
-            if (isKept && stored?.Placement?.Platforms is { Count: > 0 } platforms)
+            var isSameTag = old is not null && ImagePinning.StripDigest(old) == ImagePinning.StripDigest(image);
+            if (isSameTag && stored?.Placement?.Platforms is { Count: > 0 } platforms)
                 spec.Placement().Platforms = platforms;
-            if (isKept && policy is ImageFlags.Changed or ImageFlags.Never)
+            if (isSameTag && policy is ImageFlags.Changed or ImageFlags.Never)
                 spec.Container().Image = old;
             else if (policy != ImageFlags.Never && await ImagePinning.CanResolveAsync(run, spec, ct))
                 await ImagePinning.PinAsync(
-                    run, spec, isNamed: !isKept, name.Registry == registry ? auth : null, isKept ? old : null, ct);
+                    run, spec, isNamed: !isSameTag, name.Registry == registry ? auth : null, isSameTag ? old : null, ct);
             if (declared is not null) // platforms in the file override the stored and the resolved ones
                 spec.Placement().Platforms = declared;
         }

@@ -30,7 +30,7 @@ internal static class StackPaths
             .Concat(deployed.BindMounts(plan)).ToList();
         if (deployed.Bindings.AcceptsUploads)
         {
-            plan = MovedPaths.KeepNames(run, plan, deployed);
+            plan = MovedPaths.KeepOldPaths(run, plan, deployed);
             var uses = await PathSelection.ChooseAsync(run, plan, deployed, onNodes, ct);
             var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
             var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Rejected], ct);
@@ -43,7 +43,7 @@ internal static class StackPaths
 
     /// <summary>Checks the uploads after convergence, because only a volume's node knows whether it has data.</summary>
     /// <exception cref="CliException">a volume that this command populates lacks the uploaded files</exception>
-    public static async Task RequireAppliedFilesAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    public static async Task VerifyUploadsAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
         List<string> failures = [];
         foreach (var step in steps.Services.Where(step => step.Wanted.TaskTemplate.Containers().Any(
@@ -72,9 +72,9 @@ internal static class StackPaths
         foreach (var (source, name) in plan.ProjectPaths)
         {
             var users = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
-            if (users.Count == 0 || RelatedTo(name, users, bound) is not { } old)
+            if (users.Count == 0 || FindEarlierPath(name, users, bound) is not { } old)
                 continue;
-            var kept = Resolve(name, old.Name, old.Source);
+            var kept = SourceOf(name, old.Name, old.Source);
             if (kept == Normalize(source))
                 continue;
             var isUnbound = old.Node.Length == 0;
@@ -103,7 +103,7 @@ internal static class StackPaths
     {
         var isMissing = old.Local && !run.Context.PathExists(old.Source);
         var isOnThisHost = (old.Local || old.Node.Length == 0) && IsLocal(run, folder);
-        return isOnThisHost && (isMissing || HasData(run, source) || HasData(run, Resolve(old.Name, name, source)));
+        return isOnThisHost && (isMissing || HasData(run, source) || HasData(run, SourceOf(old.Name, name, source)));
     }
 
     /// <returns>null if there is nothing to bind</returns>
@@ -165,7 +165,7 @@ internal static class StackPaths
     }
 
     /// <summary>An earlier path that locates the old checkout: by name, else by nesting, else by service.</summary>
-    private static BoundPathDto? RelatedTo(string name, List<ServiceSpecDto> users, List<BoundPathDto> bound)
+    private static BoundPathDto? FindEarlierPath(string name, List<ServiceSpecDto> users, List<BoundPathDto> bound)
     {
         var inFolder = bound.FindAll(path => IsInFolder(path.Name) && IsInFolder(name));
         return bound.Find(path => path.Name == name)
@@ -176,7 +176,7 @@ internal static class StackPaths
     }
 
     /// <summary>The source of a name, in the checkout where the other name has the other source.</summary>
-    private static string Resolve(string name, string otherName, string otherSource) =>
+    private static string SourceOf(string name, string otherName, string otherSource) =>
         Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
 
     /// <summary>A fresh checkout may have the folder, with only the files that keep it in version control.</summary>

@@ -116,7 +116,7 @@ internal sealed class StackRequests
 
     private StackRequest WriteNamespace()
     {
-        var run = _ns.Existing;
+        var run = _ns.ExistingRun;
         var body = new NamespaceDto { Name = _ns.Name, Quota = _ns.Quota ?? new QuotaDto() };
         return new(run, _ns.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
         {

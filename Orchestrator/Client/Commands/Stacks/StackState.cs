@@ -103,7 +103,7 @@ internal sealed record StackState
         var changed = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
         foreach (var file in planned)
             if (file.Request is { } wanted && secrets.FirstOrDefault(item => item.Spec.Name == file.Name) is { } secret
-                && !await HasDataAsync(run, secret, wanted, ct))
+                && !await HasSameDataAsync(run, secret, wanted, ct))
                 changed.Add(file.Name);
         return changed.ToImmutable();
     }
@@ -112,7 +112,7 @@ internal sealed record StackState
     /// Compares a secret's data, which the API never returns. An update with unchanged labels is a no-op, and is
     /// rejected if the data differs.
     /// </summary>
-    public static async Task<bool> HasDataAsync(
+    public static async Task<bool> HasSameDataAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
         if ((wanted.Driver ?? secret.Spec.Driver) is not null)

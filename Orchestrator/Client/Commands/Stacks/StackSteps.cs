@@ -161,19 +161,19 @@ internal sealed record StackSteps
 
     private static ImmutableArray<FileStep> Files(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing,
-        Func<TaskFileDto, TaskFileSpecDto, bool> hasData)
+        Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData)
     {
         var known = existing.ToDictionary(file => file.Spec.Name ?? "", StringComparer.Ordinal);
-        return [.. planned.Select(file => Step(file, known.GetValueOrDefault(file.Name), hasData))];
+        return [.. planned.Select(file => Step(file, known.GetValueOrDefault(file.Name), hasSameData))];
     }
 
     private static FileStep Step(
-        PlannedFile file, TaskFileDto? before, Func<TaskFileDto, TaskFileSpecDto, bool> hasData) => new(
+        PlannedFile file, TaskFileDto? before, Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData) => new(
         file.Name, file.Request, before, (file.Request, before) switch
         {
             (null, _) => FileStepKind.None,
             (_, null) => FileStepKind.Create,
-            ({ } wanted, { } old) when !hasData(old, wanted)
+            ({ } wanted, { } old) when !hasSameData(old, wanted)
                 || old.Spec.Templating?.Name != wanted.Templating?.Name => FileStepKind.Replace,
             // Another owner's object with the same content keeps its labels, so that it outlives the stack.
             ({ } wanted, { } old) => IsSame(wanted.Labels, old.Spec.Labels)

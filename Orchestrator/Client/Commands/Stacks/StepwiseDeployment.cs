@@ -9,7 +9,7 @@ internal sealed class StepwiseDeployment(
     IReadOnlyList<NamespaceStep> steps, IReadOnlyList<StackRequest> requests, bool isOrdered, DeploymentLog log)
 {
     private readonly List<StackRequest> _deferred = [];
-    private readonly HashSet<NamespaceStep> _begun = [];
+    private readonly HashSet<NamespaceStep> _withOpenRevision = [];
 
     public static void WarnOfSize(Invocation run) => run.Error.WriteLine(
         "Warning: the changes are too large to be stored at once, so they are sent one by one. Let no other deployment "
@@ -27,7 +27,7 @@ internal sealed class StepwiseDeployment(
         else
             await LegacyDeployment.SendAsync(first, request => SendAsync(request, ct));
         if (_deferred.TrueForAll(IsFileRemoval)) // only a deferred service removal keeps the stack's revision open
-            await RecordAsync(ct);
+            await FinishRevisionsAsync(ct);
     }
 
     /// <summary>Sends the removals that had to wait for the services.</summary>
@@ -39,7 +39,7 @@ internal sealed class StepwiseDeployment(
             log.Write(request);
         }
         if (!_deferred.TrueForAll(IsFileRemoval))
-            await RecordAsync(ct);
+            await FinishRevisionsAsync(ct);
     }
 
     private static bool IsFileRemoval(StackRequest request) => request.Phase == DeploymentPhases.Finish;
@@ -65,7 +65,7 @@ internal sealed class StepwiseDeployment(
         return deferred;
     }
 
-    private async Task RecordAsync(CancellationToken ct)
+    private async Task FinishRevisionsAsync(CancellationToken ct)
     {
         foreach (var ns in steps)
             await StackRecording.FinishAsync(ns.Run, ns.Plan.Name, ct);
@@ -73,7 +73,7 @@ internal sealed class StepwiseDeployment(
 
     private async Task SendAsync(StackRequest request, CancellationToken ct)
     {
-        if (log.NamespaceOf(request) is { } ns && _begun.Add(ns) && !ns.Steps.IsEmpty)
+        if (log.NamespaceOf(request) is { } ns && _withOpenRevision.Add(ns) && !ns.Steps.IsEmpty)
             await StackRecording.BeginAsync(
                 ns.Run, ns.Plan.Name, steps.Except([ns]).Select(other => other.Name), ct);
         await request.SendAsync(ct);

@@ -14,12 +14,12 @@ internal static class TopCommand
     private const string Services = "services";
     private const string Tasks = "tasks";
     private const string Containers = "containers";
-    private const string Requests = "traffic";
+    private const string Traffic = "traffic";
 
     /// <summary>The time between two samples. A shorter one would make the CPU percentage noisy.</summary>
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
 
-    private static readonly string[] Common =
+    private static readonly string[] UsageFields =
         ["CPUPerc", "CPUBounds", "MemUsage", "MemBounds", "NetIO", "BlockIO", "PIDs"];
 
     private static readonly string[] ServiceRates = ["Requests", "ErrorPerc", "P95"];
@@ -56,13 +56,13 @@ internal static class TopCommand
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
         var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
         var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(run, ct) : NamespaceView.Only(run));
-        var before = subject == Requests ? null : await usage.ReadAsync(ct);
-        for (var isShown = false; ; isShown = true)
+        var before = subject == Traffic ? null : await usage.ReadAsync(ct);
+        for (var hasPrinted = false; ; hasPrinted = true)
         {
             var pause = Task.Delay(SampleInterval, run.Context.Clock, ct);
             var traffic = subject switch
             {
-                Requests => await ReadAsync(() => usage.ReadTrafficAsync(ct)),
+                Traffic => await ReadAsync(() => usage.ReadTrafficAsync(ct)),
                 Services => await ReadAsync(() => TrafficOrNoneAsync(usage, ct)),
                 _ => new TrafficDto(),
             };
@@ -84,10 +84,10 @@ internal static class TopCommand
                 run.Out.Write(text.ToString());
                 return ExitCode.Ok;
             }
-            printer.Show(Lines(run, text.ToString()));
+            printer.Show(Crop(run, text.ToString()));
 
-            Task<T> ReadAsync<T>(Func<Task<T>> read) => isShown
-                ? Poller.RetryAsync(run.Context.Clock, line => printer.Show(Lines(run, line)), read, ct)
+            Task<T> ReadAsync<T>(Func<Task<T>> read) => hasPrinted
+                ? Poller.RetryAsync(run.Context.Clock, line => printer.Show(Crop(run, line)), read, ct)
                 : read();
         }
     }
@@ -95,9 +95,9 @@ internal static class TopCommand
     private static string SubjectOf(Invocation run)
     {
         var subject = run.Arguments.FirstOrDefault(run.Has(ContainerFlag.Name) ? Containers : Services);
-        if (subject is not (Nodes or Services or Tasks or Containers or Requests))
+        if (subject is not (Nodes or Services or Tasks or Containers or Traffic))
             throw CliException.Usage(
-                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Containers}, {Requests}",
+                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Containers}, {Traffic}",
                 "in \"swarmnet top\"");
         if (run.Has(ContainerFlag.Name) && subject != Containers)
             throw CliException.Usage($"{ContainerFlag.Name} applies only to top {Containers}");
@@ -117,7 +117,7 @@ internal static class TopCommand
                 .. Columns(subject),
                 .. subject == Services ? TrafficColumns.Of<UsageRow>(row => rates.GetValueOrDefault(row.Name)) : [],
             ],
-            [.. KeyColumns(subject), .. Common, .. rates.Count > 0 ? ServiceRates : []]);
+            [.. KeyColumns(subject), .. UsageFields, .. rates.Count > 0 ? ServiceRates : []]);
     }
 
     private static void WriteCallers(TextWriter output, TrafficDto traffic, string? format) =>
@@ -145,7 +145,7 @@ internal static class TopCommand
     }
 
     /// <summary>Crops the text to the terminal, because a wrapped line cannot be redrawn.</summary>
-    private static IReadOnlyList<string> Lines(Invocation run, string text)
+    private static IReadOnlyList<string> Crop(Invocation run, string text)
     {
         var (width, height) = run.Context.TerminalSize();
         return

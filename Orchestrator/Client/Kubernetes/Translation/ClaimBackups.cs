@@ -44,7 +44,7 @@ internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
     {
         var text = reference.Text ?? "";
         if (text.Split('/') is [{ Length: > 0 } name, { Length: > 0 } key])
-            return files.Find(KeyFiles.Secret, reference.WithText(name), reference.WithText(key), isOptional: false)
+            return files.Resolve(KeyFiles.Secret, reference.WithText(name), reference.WithText(key), isOptional: false)
                 ?.Name ?? text;
         if (set.Find(KeyFiles.Secret, text) is not null)
             reference.Error($"name a key of the Secret: {text}/KEY");

@@ -73,7 +73,7 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
 
     private void AddKey(string name, string kind, Field selector)
     {
-        if (files.Find(kind, selector["name"], selector["key"], selector["optional"].IsTrue) is { } file)
+        if (files.Resolve(kind, selector["name"], selector["key"], selector["optional"].IsTrue) is { } file)
             Define(name, new Variable(null, file));
     }
 

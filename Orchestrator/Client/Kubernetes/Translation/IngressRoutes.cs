@@ -145,8 +145,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
             return [];
         if (!files.Has(KeyFiles.Secret, tls["secretName"]))
             tls["secretName"].Warn("the Secret is not defined, so the gateway obtains a certificate itself");
-        else if (files.Key(KeyFiles.Secret, tls["secretName"], "tls.crt") is { } chain
-            && files.Key(KeyFiles.Secret, tls["secretName"], "tls.key") is { } key)
+        else if (files.Lookup(KeyFiles.Secret, tls["secretName"], "tls.crt") is { } chain
+            && files.Lookup(KeyFiles.Secret, tls["secretName"], "tls.key") is { } key)
             return [chain.Name, key.Name];
         else
             tls["secretName"].Error($"Secret {name} needs the keys tls.crt and tls.key");

@@ -17,13 +17,13 @@ internal sealed class KeyFiles
 
     private const int MaxKeyLength = 253;
 
-    private readonly ObjectSet _set;
+    private readonly ObjectSet _input;
     private readonly Dictionary<(string Kind, string Name), SortedDictionary<string, KeyFile>> _objects = [];
     private readonly Dictionary<KeyFile, PlannedFile> _planned = [];
 
     public KeyFiles(ObjectSet set)
     {
-        _set = set;
+        _input = set;
         foreach (var obj in set.All(Secret).Concat(set.All(ConfigMap)))
             Add(obj);
     }
@@ -36,15 +36,15 @@ internal sealed class KeyFiles
 
     /// <summary>Whether the object is in the manifests or in the cluster.</summary>
     public bool Has(string kind, Field name) =>
-        _objects.ContainsKey((kind, name.Text!)) || _set.FindExisting(kind, name) is not null;
+        _objects.ContainsKey((kind, name.Text!)) || _input.FindExisting(kind, name) is not null;
 
     /// <summary>Searches the manifests, then the cluster, and reports no error.</summary>
     /// <returns>null if the object or its key does not exist</returns>
-    public KeyFile? Key(string kind, Field name, string key)
+    public KeyFile? Lookup(string kind, Field name, string key)
     {
         if (_objects.TryGetValue((kind, name.Text!), out var keys))
             return keys.GetValueOrDefault(key);
-        if (_set.FindExisting(kind, name) is not { } existing)
+        if (_input.FindExisting(kind, name) is not { } existing)
             return null;
         var owner = existing.Stack is null ? existing.Name : $"{existing.Stack}_{existing.Name}";
         string[] candidates = [ObjectNames.OfFile(owner, key), ObjectNames.OfFile(owner, key, isAmbiguous: true)];
@@ -59,19 +59,19 @@ internal sealed class KeyFiles
     {
         if (_objects.TryGetValue((kind, name.Text!), out var keys))
             return keys;
-        if (_set.FindExisting(kind, name) is { } existing)
-            return AllOf(existing, name);
+        if (_input.FindExisting(kind, name) is { } existing)
+            return KeysInCluster(existing, name);
         if (isOptional)
             WarnOptional(kind, name);
         else
-            _set.ReportMissing(kind, name);
+            _input.ReportMissing(kind, name);
         return [];
     }
 
     /// <summary>Finds a key or reports why not. If its object is unknown, the key must exist at deployment.</summary>
-    public KeyFile? Find(string kind, Field name, Field key, bool isOptional)
+    public KeyFile? Resolve(string kind, Field name, Field key, bool isOptional)
     {
-        if (Key(kind, name, key.Text!) is { } found)
+        if (Lookup(kind, name, key.Text!) is { } found)
             return found;
         if (_objects.TryGetValue((kind, name.Text!), out var keys))
         {
@@ -91,7 +91,7 @@ internal sealed class KeyFiles
         var command = kind == Secret ? "secret" : "config";
         if (_planned.TryAdd(file, new PlannedFile(file.Name, null, name.Location)) && !exists)
             name.Warn($"{kind} {Excerpt.Of(name.Text!)} is not defined, so its key must exist in the cluster: "
-                + $"swarmnet {command} create --namespace {_set.Namespace} {file.Name} FILE");
+                + $"swarmnet {command} create --namespace {_input.Namespace} {file.Name} FILE");
         return file;
     }
 
@@ -100,7 +100,7 @@ internal sealed class KeyFiles
     {
         var owner = $"{workload.ServiceName}.pod";
         var file = new KeyFile(ConfigMap, ObjectNames.OfFile(owner, key));
-        var request = Request(file, workload.Source, Encoding.UTF8.GetBytes(template));
+        var request = SpecOf(file, workload.Source, Encoding.UTF8.GetBytes(template));
         request.Templating = new DriverDto { Name = "golang" };
         _planned[file] = new PlannedFile(file.Name, request, source.Location);
         return file;
@@ -122,11 +122,11 @@ internal sealed class KeyFiles
         }
     }
 
-    private SortedDictionary<string, KeyFile> AllOf(ExistingObject existing, Field name)
+    private SortedDictionary<string, KeyFile> KeysInCluster(ExistingObject existing, Field name)
     {
         var keys = new SortedDictionary<string, KeyFile>(StringComparer.Ordinal);
         foreach (var key in existing.Keys)
-            if (Key(existing.Kind, name, key) is { } file)
+            if (Lookup(existing.Kind, name, key) is { } file)
                 keys[key] = file;
         if (existing.Files.Except(keys.Values.Select(file => file.Name)).FirstOrDefault() is { } hashed)
             name.Error($"the keys of {existing.Kind} {existing.Name} cannot be listed, because the name {hashed} is "
@@ -156,17 +156,17 @@ internal sealed class KeyFiles
                 field.Error("a key may have only letters, digits, hyphens, underscores and dots");
             if (data?.Length >= limit)
                 field.Error($"the value has {data.Length} bytes: it must be smaller than {limit} bytes");
-            var name = ObjectNames.OfFile(_set.Prefixed(obj.Name), key, caseVariants[key] > 1);
+            var name = ObjectNames.OfFile(_input.Prefixed(obj.Name), key, caseVariants[key] > 1);
             var file = keys[key] = new KeyFile(obj.Kind, name);
-            _planned[file] = new PlannedFile(name, data is null ? null : Request(file, obj, data), field.Location);
+            _planned[file] = new PlannedFile(name, data is null ? null : SpecOf(file, obj, data), field.Location);
         }
     }
 
-    private TaskFileSpecDto Request(KeyFile file, KubernetesObject owner, byte[] data) => new()
+    private TaskFileSpecDto SpecOf(KeyFile file, KubernetesObject owner, byte[] data) => new()
     {
         Name = file.Name,
-        Labels = data.Length > 0 ? _set.LabelsOf(owner)
-            : _set.LabelsOf(owner).SetItem(FileLabels.AllowEmpty, "true"),
+        Labels = data.Length > 0 ? _input.LabelsOf(owner)
+            : _input.LabelsOf(owner).SetItem(FileLabels.AllowEmpty, "true"),
         Data = data,
     };
 }

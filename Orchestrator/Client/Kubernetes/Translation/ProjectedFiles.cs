@@ -46,7 +46,7 @@ internal sealed class ProjectedFiles(Field volume, Workload workload, ObjectSet 
             foreach (var (key, file) in files.AllKeys(kind, name, isOptional))
                 _files[key] = new ProjectedFile(file, mode);
         foreach (var item in items)
-            Add(item, files.Find(kind, name, item["key"], isOptional), mode);
+            Add(item, files.Resolve(kind, name, item["key"], isOptional), mode);
     }
 
     private void AddDownward(Field source, uint mode)

@@ -52,7 +52,7 @@ internal static class WorkloadModes
         workload.Options.SetSeconds(ServiceOptions.UpdateDeadline, spec["progressDeadlineSeconds"]);
         if (kind == "StatefulSet")
             ApplyStatefulSet(workload);
-        workload.Service.UpdateConfig = Update(workload);
+        workload.Service.UpdateConfig = UpdateConfigOf(workload);
         workload.Service.RollbackConfig = workload.Service.UpdateConfig with { };
     }
 
@@ -71,7 +71,7 @@ internal static class WorkloadModes
         options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
     }
 
-    private static UpdateConfigDto Update(Workload workload)
+    private static UpdateConfigDto UpdateConfigOf(Workload workload)
     {
         var isDeployment = workload.Source.Kind == "Deployment";
         var strategy = workload.Spec[isDeployment ? "strategy" : "updateStrategy"];

@@ -22,7 +22,7 @@ internal static class ServiceDomains
         // The preview may have to omit these labels, so the managers would validate them too late.
         foreach (var problem in GatewayRules.InvalidLabels(labels))
             service.Error(Labels, problem);
-        labels = WithCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
+        labels = RenameCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
         labels = GatewayOptions.RenameConfigs(labels, stack.Configs.NameInCluster);
         labels = GatewayOptions.RenameServices(
             labels, name => stack.Services.Defines(name) ? stack.Naming.HostNameOf(name) : name);
@@ -31,7 +31,7 @@ internal static class ServiceDomains
         return WithExposedPort(labels, spec, service);
     }
 
-    private static ImmutableSortedDictionary<string, string> WithCallers(
+    private static ImmutableSortedDictionary<string, string> RenameCallers(
         ImmutableSortedDictionary<string, string> labels, Stack stack) =>
         NetworkPolicyOptions.AllowFrom.Read(labels) is { IsEmpty: false } callers
             ? labels.SetItem(NetworkPolicyOptions.AllowFrom.Label, string.Join(',', callers.Select(caller =>

@@ -19,7 +19,7 @@ internal sealed partial class StackAliases
         var uses = services.Enabled.SelectMany(pair =>
             OwnNames(pair.Key, pair.Value).Concat(LinkAliases(pair.Value, services, external)));
         _implied = uses.GroupBy(use => (use.Network, use.Name.ToLowerInvariant()))
-            .SelectMany(group => Accept([.. group])).OrderBy(use => use.Name, StringComparer.Ordinal)
+            .SelectMany(group => AliasesToAdd([.. group])).OrderBy(use => use.Name, StringComparer.Ordinal)
             .ToLookup(use => (use.Service, use.Network), use => use.Name);
     }
 
@@ -68,7 +68,7 @@ internal sealed partial class StackAliases
     /// one alias for different services. A network alias would load balance between these.
     /// </summary>
     /// <param name="group">all uses of one name on one network</param>
-    private static IEnumerable<NameUse> Accept(NameUse[] group)
+    private static IEnumerable<NameUse> AliasesToAdd(NameUse[] group)
     {
         var conflict = Array.Find(group, use => use.Service != group[0].Service);
         if (conflict is null && ValidName().IsMatch(group[0].Name))

@@ -49,12 +49,12 @@ internal static class FileMerge
             ["services.*.tmpfs"] = Lists,
         }.ToFrozenDictionary();
 
-    public static YamlMap Merge(YamlMap lower, YamlMap upper, string path = "")
+    public static YamlMap Merge(YamlMap prior, YamlMap later, string path = "")
     {
         var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
-        foreach (var entry in lower.Entries)
+        foreach (var entry in prior.Entries)
             entries[entry.Key] = entry;
-        foreach (var entry in upper.Entries)
+        foreach (var entry in later.Entries)
             if (entry.Value.Tag == MergeTag.Reset)
                 entries.Remove(entry.Key);
             else if (entries.TryGetValue(entry.Key, out var before))
@@ -62,94 +62,94 @@ internal static class FileMerge
                     entry with { Value = Merge(before.Value, entry.Value, ChildPath(path, entry.Key)) };
             else
                 entries[entry.Key] = entry;
-        return new YamlMap([.. entries.Values], upper.Location);
+        return new YamlMap([.. entries.Values], later.Location);
     }
 
     /// <summary>The path of a value: <c>services.*.image</c>.</summary>
     public static string ChildPath(string path, string key) =>
         path.Length == 0 ? key : NamedSections.Contains(path) ? $"{path}.*" : $"{path}.{key}";
 
-    private static YamlValue Merge(YamlValue lower, YamlValue upper, string path) => (lower, upper) switch
+    private static YamlValue Merge(YamlValue prior, YamlValue later, string path) => (prior, later) switch
     {
-        _ when upper.Tag == MergeTag.Override || lower.IsNull => upper,
-        _ when upper.IsNull => lower,
-        _ when Rules.TryGetValue(path, out var rule) => rule(lower, upper, path),
+        _ when later.Tag == MergeTag.Override || prior.IsNull => later,
+        _ when later.IsNull => prior,
+        _ when Rules.TryGetValue(path, out var rule) => rule(prior, later, path),
         (YamlMap first, YamlMap second) => Merge(first, second, path),
-        (YamlList, YamlList) => Lists(lower, upper, path),
-        _ => upper,
+        (YamlList, YamlList) => Lists(prior, later, path),
+        _ => later,
     };
 
-    private static YamlValue Replace(YamlValue lower, YamlValue upper, string path) => upper;
+    private static YamlValue Replace(YamlValue prior, YamlValue later, string path) => later;
 
-    private static YamlValue Build(YamlValue lower, YamlValue upper, string path) =>
-        ShortForms.Build(lower) is YamlMap first && ShortForms.Build(upper) is YamlMap second
+    private static YamlValue Build(YamlValue prior, YamlValue later, string path) =>
+        ShortForms.Build(prior) is YamlMap first && ShortForms.Build(later) is YamlMap second
             ? Merge(first, second, path)
-            : upper;
+            : later;
 
     /// <summary>Options are not merged if the log drivers differ.</summary>
-    private static YamlValue Logging(YamlValue lower, YamlValue upper, string path)
+    private static YamlValue Logging(YamlValue prior, YamlValue later, string path)
     {
-        if (lower is not YamlMap first || upper is not YamlMap second)
-            return upper;
+        if (prior is not YamlMap first || later is not YamlMap second)
+            return later;
         var (driver, other) = (TextOf(first, "driver"), TextOf(second, "driver"));
-        return driver.Length == 0 || other.Length == 0 || driver == other ? Merge(first, second, path) : upper;
+        return driver.Length == 0 || other.Length == 0 || driver == other ? Merge(first, second, path) : later;
     }
 
     /// <summary>Merges KEY=VALUE settings. A bare KEY is meaningful, so it replaces one with a value.</summary>
-    private static YamlValue Pairs(YamlValue lower, YamlValue upper, string path)
+    private static YamlValue Pairs(YamlValue prior, YamlValue later, string path)
     {
-        if (ShortForms.Pairs(lower) is not { } first || ShortForms.Pairs(upper) is not { } second)
-            return upper;
+        if (ShortForms.Pairs(prior) is not { } first || ShortForms.Pairs(later) is not { } second)
+            return later;
         var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
         foreach (var entry in first.Entries.Concat(second.Entries))
             if (entry.Value.Tag == MergeTag.Reset)
                 entries.Remove(entry.Key);
             else
                 entries[entry.Key] = entry;
-        return new YamlMap([.. entries.Values], upper.Location);
+        return new YamlMap([.. entries.Values], later.Location);
     }
 
-    private static YamlValue Names(YamlValue lower, YamlValue upper, string path) =>
-        ShortForms.Names(lower) is { } first && ShortForms.Names(upper) is { } second
+    private static YamlValue Names(YamlValue prior, YamlValue later, string path) =>
+        ShortForms.Names(prior) is { } first && ShortForms.Names(later) is { } second
             ? Merge(first, second, path)
-            : upper;
+            : later;
 
-    private static YamlList Lists(YamlValue lower, YamlValue upper, string path) =>
-        MergeByKey(lower, upper, item => item is YamlText text ? text.Text : null);
+    private static YamlList Lists(YamlValue prior, YamlValue later, string path) =>
+        MergeByKey(prior, later, item => item is YamlText text ? text.Text : null);
 
     /// <summary>For lists whose order counts: a repeated item keeps its first position.</summary>
     private static Func<YamlValue, YamlValue, string, YamlValue> Appended(Func<YamlValue, string?> keyOf) =>
-        (lower, upper, _) => new YamlList(
+        (prior, later, _) => new YamlList(
             [
-                .. ShortForms.List(lower).Items.Concat(ShortForms.List(upper).Items)
+                .. ShortForms.List(prior).Items.Concat(ShortForms.List(later).Items)
                     .DistinctBy(item => keyOf(item) ?? (object)item),
             ],
-            upper.Location);
+            later.Location);
 
-    private static YamlList Ports(YamlValue lower, YamlValue upper, string path) => WarnIfShorter(
-        MergeByKey(lower, upper, PortKey), MergeByKey(lower, upper, port => $"{PortKey(port)} {PortOf(port).Target}"),
-        lower, "published port");
+    private static YamlList Ports(YamlValue prior, YamlValue later, string path) => WarnIfShorter(
+        MergeByKey(prior, later, PortKey), MergeByKey(prior, later, port => $"{PortKey(port)} {PortOf(port).Target}"),
+        prior, "published port");
 
     /// <param name="merged">the result under the rules of <c>docker stack deploy</c></param>
     /// <param name="byCompose">the result under the rules of Docker Compose</param>
-    private static YamlList WarnIfShorter(YamlList merged, YamlList byCompose, YamlValue lower, string key) =>
+    private static YamlList WarnIfShorter(YamlList merged, YamlList byCompose, YamlValue prior, string key) =>
         merged with
         {
             Warning = merged.Items.Length < byCompose.Items.Length
                 ? $"an entry replaces an earlier one with the same {key}, although Docker Compose would keep both: "
                     + "list the wanted entries after !override"
-                : (lower as YamlList)?.Warning,
+                : (prior as YamlList)?.Warning,
         };
 
     private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
-        (lower, upper, _) => MergeByKey(lower, upper, keyOf);
+        (prior, later, _) => MergeByKey(prior, later, keyOf);
 
     /// <summary>A secret or config replaces one with its source (as docker stack) or target (as Compose).</summary>
     /// <param name="folder">the base of relative targets</param>
-    private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (lower, upper, _) =>
+    private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (prior, later, _) =>
     {
-        var merged = MergeByKey(MergeByKey(lower, upper, SourceKey), upper, TargetKey);
-        return WarnIfShorter(merged, MergeByKey(lower, upper, TargetKey), lower, "source");
+        var merged = MergeByKey(MergeByKey(prior, later, SourceKey), later, TargetKey);
+        return WarnIfShorter(merged, MergeByKey(prior, later, TargetKey), prior, "source");
 
         string? TargetKey(YamlValue item)
         {
@@ -158,19 +158,19 @@ internal static class FileMerge
         }
     };
 
-    private static YamlValue Hosts(YamlValue lower, YamlValue upper, string path) =>
-        lower is YamlMap first && upper is YamlMap second
+    private static YamlValue Hosts(YamlValue prior, YamlValue later, string path) =>
+        prior is YamlMap first && later is YamlMap second
             ? Merge(first, second, path)
-            : MergeByKey(ShortForms.Hosts(lower), ShortForms.Hosts(upper), item =>
+            : MergeByKey(ShortForms.Hosts(prior), ShortForms.Hosts(later), item =>
                 (item as YamlText)?.Text.Replace('=', ':'));
 
     /// <param name="keyOf">a later item replaces earlier ones with the same key; null never matches</param>
-    private static YamlList MergeByKey(YamlValue lower, YamlValue upper, Func<YamlValue, string?> keyOf)
+    private static YamlList MergeByKey(YamlValue prior, YamlValue later, Func<YamlValue, string?> keyOf)
     {
-        var added = ShortForms.List(upper).Items;
+        var added = ShortForms.List(later).Items;
         var keys = added.Select(keyOf).OfType<string>().ToHashSet(StringComparer.Ordinal);
-        var kept = ShortForms.List(lower).Items.Where(item => keyOf(item) is not { } key || !keys.Contains(key));
-        return new YamlList([.. kept, .. added], upper.Location);
+        var kept = ShortForms.List(prior).Items.Where(item => keyOf(item) is not { } key || !keys.Contains(key));
+        return new YamlList([.. kept, .. added], later.Location);
     }
 
     private static ShortPort PortOf(YamlValue port) => port switch

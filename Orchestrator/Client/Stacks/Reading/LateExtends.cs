@@ -22,8 +22,8 @@ internal static class LateExtends
             {
                 if ((entry.Value as YamlMap)?.Find(Key) is not { } extends)
                     continue;
-                var isAdded = !ReferenceEquals(definitions[entry.Key].First(), section);
-                if (!isAdded && BasesOf(entry.Key, section).All(name => definitions[name].SequenceEqual([section])))
+                var isOverride = !ReferenceEquals(definitions[entry.Key].First(), section);
+                if (!isOverride && BasesOf(entry.Key, section).All(name => definitions[name].SequenceEqual([section])))
                     continue;
                 late.Add(entry.Key);
                 problems.Warning(extends.Location, $"services.{Excerpt.Of(entry.Key)}.{Key}",

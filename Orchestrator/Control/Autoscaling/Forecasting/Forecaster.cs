@@ -21,7 +21,7 @@ public static class Forecaster
     private const int TrendWindow = 5;
 
     /// <summary>A forecast outlasts one late refresh, and then expires.</summary>
-    private const int SpareSteps = 3;
+    private const int ExtraSteps = 3;
 
     /// <summary>Candidate fractions of the latest residual (value minus pattern) that carry over.</summary>
     private static readonly float[] Persistences = [0, 0.5f, 1];
@@ -44,7 +44,7 @@ public static class Forecaster
         if (test.Steps < MinTestedSteps)
             return new(ForecastModel.None, 0, 0, lead, next);
 
-        var ahead = horizon + SpareSteps;
+        var ahead = horizon + ExtraSteps;
         var mean = values.Where(float.IsFinite).Average();
         // The baseline includes mean reversion: on noise, that alone beats repeating the last value.
         var naiveError = Persistences.Min(persistence =>
@@ -73,7 +73,7 @@ public static class Forecaster
         [
             (ForecastModel.Daily, step => MedianOfDays(values, step, 7)),
             (ForecastModel.Daily, step => MedianOfDays(values, step, 3)),
-            (ForecastModel.Weekly, step => WeekBefore(values, step)),
+            (ForecastModel.Weekly, step => CappedWeekBefore(values, step)),
         ];
         foreach (var (model, at) in patterns)
         {
@@ -110,7 +110,7 @@ public static class Forecaster
     }
 
     /// <summary>The value a week earlier. That may be a spike, so the other days at the same time cap it.</summary>
-    private static float WeekBefore(float[] values, int step)
+    private static float CappedWeekBefore(float[] values, int step)
     {
         var highest = float.NaN;
         for (var other = step - Day; other >= 0; other -= Day)

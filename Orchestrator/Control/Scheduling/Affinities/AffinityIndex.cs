@@ -11,12 +11,12 @@ namespace Orchestrator.Control.Scheduling.Affinities;
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
 {
-    private readonly Dictionary<string, ILookup<string, int>> _domains = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ImmutableArray<ServiceId>> _services = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int[]> _byImage = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ILookup<string, int>> _nodesByDomain = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ImmutableArray<ServiceId>> _servicesByAffinity = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int[]> _nodesByImage = new(StringComparer.Ordinal);
     private readonly Dictionary<(ServiceId, ulong), ImmutableArray<string>> _imageNames = [];
-    private readonly Dictionary<string, (HashSet<int> Nodes, int Seen)> _byTask = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ILookup<string, Service>> _labels = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (HashSet<int> Nodes, int Seen)> _nodesByTask = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ILookup<string, Service>> _servicesByLabel = new(StringComparer.Ordinal);
 
     public GroupAffinities For(SchedulingRequest request)
     {
@@ -40,8 +40,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     public IEnumerable<int> NodesIn(NodeAttribute topology, string domain)
     {
-        if (!_domains.TryGetValue(topology.Key, out var nodes))
-            _domains.Add(topology.Key, nodes = table.All.ToArray()
+        if (!_nodesByDomain.TryGetValue(topology.Key, out var nodes))
+            _nodesByDomain.Add(topology.Key, nodes = table.All.ToArray()
                 .Where(candidate => topology.ValueOf(candidate.Node) is not null)
                 .ToLookup(candidate => topology.ValueOf(candidate.Node)!, candidate => candidate.Index));
         return nodes[domain];
@@ -100,8 +100,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     private int[] NodesByImage(Affinity affinity)
     {
-        if (!_byImage.TryGetValue(affinity.Text, out var nodes))
-            _byImage.Add(affinity.Text, nodes = [.. table.All.ToArray()
+        if (!_nodesByImage.TryGetValue(affinity.Text, out var nodes))
+            _nodesByImage.Add(affinity.Text, nodes = [.. table.All.ToArray()
                 .Where(candidate => affinity.MatchesAny(candidate.Node.Description.Images.AsSpan())
                     || state.TasksOn(candidate.Node.Id).Values.Any(task => UsesImage(affinity, task)))
                 .Select(candidate => candidate.Index)]);
@@ -124,8 +124,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     private ImmutableArray<ServiceId> ServicesOf(Affinity affinity, SchedulingRequest request)
     {
         var key = affinity.IncludesSelf ? $"{affinity.Text}\n{request.Service.Value}" : affinity.Text;
-        if (!_services.TryGetValue(key, out var services))
-            _services.Add(key, services = FindServices(affinity, request));
+        if (!_servicesByAffinity.TryGetValue(key, out var services))
+            _servicesByAffinity.Add(key, services = FindServices(affinity, request));
         return services;
     }
 
@@ -147,8 +147,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     private ILookup<string, Service> ServicesByLabel(string label)
     {
-        if (!_labels.TryGetValue(label, out var services))
-            _labels.Add(label, services = state.Services.Values
+        if (!_servicesByLabel.TryGetValue(label, out var services))
+            _servicesByLabel.Add(label, services = state.Services.Values
                 .SelectMany(service => LabelsOf(service.Spec, label).Select(value => (value, service)))
                 .ToLookup(pair => pair.value, pair => pair.service, StringComparer.Ordinal));
         return services;
@@ -178,7 +178,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     private HashSet<int> NodesByTask(Affinity affinity)
     {
-        if (!_byTask.TryGetValue(affinity.Text, out var found))
+        if (!_nodesByTask.TryGetValue(affinity.Text, out var found))
             found = ([.. state.Tasks.Values
                 .Where(task => task.NodeId is not null && task.Status.State.HoldsResources() && IsNamed(affinity, task))
                 .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>()], 0);
@@ -186,7 +186,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             if (state.SpecOf(placed[found.Seen].Task).Namespace == state.Scope
                 && IsNamed(affinity, placed[found.Seen].Task))
                 found.Nodes.Add(placed[found.Seen].Node);
-        _byTask[affinity.Text] = found;
+        _nodesByTask[affinity.Text] = found;
         return found.Nodes;
     }
 

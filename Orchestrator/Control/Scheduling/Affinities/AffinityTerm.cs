@@ -40,7 +40,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
     }
 
     /// <summary>The nodes of all matching domains or, while any domain is allowed, the nodes in no domain.</summary>
-    public IEnumerable<int> DistinctNodes(AffinityIndex index)
+    public IEnumerable<int> NodesWithOwnRank(AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)
             return _nodes;

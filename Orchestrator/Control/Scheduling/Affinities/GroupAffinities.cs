@@ -28,8 +28,8 @@ internal sealed class GroupAffinities
     /// <summary>The number of soft affinities that a node without any match violates.</summary>
     public int DefaultUnmetSoftCount { get; private set; }
 
-    /// <summary>Only nodes in <see cref="DistinctNodes"/> are eligible.</summary>
-    public bool RequireMatch
+    /// <summary>Only nodes in <see cref="NodesWithOwnRank"/> are eligible.</summary>
+    public bool RequiresMatch
     {
         get
         {
@@ -41,8 +41,8 @@ internal sealed class GroupAffinities
     }
 
     /// <summary>Nodes without a match all rank alike. These are the exceptions, which are ranked one by one.</summary>
-    public IEnumerable<int> DistinctNodes() =>
-        _terms.Where(AffectsRank).SelectMany(term => term.DistinctNodes(_index!));
+    public IEnumerable<int> NodesWithOwnRank() =>
+        _terms.Where(AffectsRank).SelectMany(term => term.NodesWithOwnRank(_index!));
 
     public bool AreMet(Candidate candidate) => !_isImpossible && FirstUnmet(candidate) is null;
 

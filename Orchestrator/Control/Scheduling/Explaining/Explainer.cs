@@ -29,21 +29,21 @@ public sealed class Explainer
     public Explanation Explain(ServiceRevision revision, ServiceTask? task = null)
     {
         var group = GroupFor(revision, task);
-        var fitting = new List<Candidate>();
-        var refusing = new Dictionary<NodeFilter, List<Candidate>>();
+        var feasible = new List<Candidate>();
+        var rejectedBy = new Dictionary<NodeFilter, List<Candidate>>();
         foreach (var candidate in _table.All)
-            if (NodeFilters.All.FirstRefusal(group, candidate) is not { } filter)
-                fitting.Add(candidate);
-            else if (refusing.TryGetValue(filter, out var others))
+            if (NodeFilters.All.FirstFailing(group, candidate) is not { } filter)
+                feasible.Add(candidate);
+            else if (rejectedBy.TryGetValue(filter, out var others))
                 others.Add(candidate);
             else
-                refusing.Add(filter, [candidate]);
-        var counts = refusing.ToDictionary(pair => pair.Key, pair => pair.Value.Count);
-        var ordered = FittingOrder.Of(group, fitting);
+                rejectedBy.Add(filter, [candidate]);
+        var counts = rejectedBy.ToDictionary(pair => pair.Key, pair => pair.Value.Count);
+        var ordered = FittingOrder.Of(group, feasible);
         return new Explanation
         {
             Strategy = group.Request.Strategy,
-            SpreadOver = [.. group.Request.Branches.Select(attribute => attribute.Key)],
+            SpreadOver = [.. group.Request.SpreadKeys.Select(attribute => attribute.Key)],
             TaskUsage = group.Request.Demand is { IsMeasured: true, Expected: var used }
                 ? new((double)used.Cpu / LoadVector.Core, used.Memory, used.In, used.Out)
                 : null,
@@ -53,7 +53,7 @@ public sealed class Explainer
             Best = [.. ordered.Take(Explanation.MaxFitting)
                 .Select(node => new FittingNode(node.Candidate.Node, node.ScoreIn(group)))],
             Refusals = [.. RefusalReason.ByCount(counts)
-                .Select(count => RefusalsOf(group, count.Key, refusing[count.Key]))],
+                .Select(count => RefusalsOf(group, count.Key, rejectedBy[count.Key]))],
             Reason = ordered.Count > 0 ? ""
                 : group.Data.Required.IsEmpty ? RefusalReason.Of(group, counts).Text
                 : group.Data.Refusal(group, _table).Text,
@@ -65,7 +65,7 @@ public sealed class Explainer
     {
         var group = GroupFor(revision, task);
         var candidate = _table.Find(node.Key)!;
-        if (NodeFilters.All.FirstRefusal(group, candidate) is { } filter)
+        if (NodeFilters.All.FirstFailing(group, candidate) is { } filter)
             return RefusalOf(group, filter, candidate);
         return new FittingNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
     }
@@ -77,14 +77,14 @@ public sealed class Explainer
         if (task.NodeId is not { } id || state.Node(id) is not { } node
             || state.Revision(task.ServiceId, task.Revision) is not { } revision)
             return null;
-        var without = StateStore.After(state, Transaction.Of(Change.Delete(task)), out _);
-        return without is null ? null : new Explainer(without, now, usage).VerdictOf(revision, node, task);
+        var withoutTask = StateStore.After(state, Transaction.Of(Change.Delete(task)), out _);
+        return withoutTask is null ? null : new Explainer(withoutTask, now, usage).VerdictOf(revision, node, task);
     }
 
     /// <summary>Per-node state for the next task, which may use the resources kept for the task it replaces.</summary>
     private GroupNodes GroupFor(ServiceRevision revision, ServiceTask? task)
     {
-        _run.Retained.LendTo(revision.ServiceId, static _ => true);
+        _run.Retained.ReleaseFor(revision.ServiceId, static _ => true);
         var group = _run.GroupFor(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
         if (!revision.Spec.Template.HasMounts())
             return group;

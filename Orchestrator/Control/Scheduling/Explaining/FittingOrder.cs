@@ -37,28 +37,28 @@ internal static class FittingOrder
         var nodes = fitting.Select(item => new FittingCandidate(item, group.RankOf(item), []));
         return group.Request.Strategy == SchedulingStrategy.Random
             ? [.. nodes.OrderBy(node => node.Rank.Unmet).ThenBy(node => node.Candidate.Index)]
-            : InBranch(group, [.. nodes], group.Known, 0);
+            : SortBranch(group, [.. nodes], group.Known, 0);
     }
 
     /// <summary>Splits nodes by this level's spread preference (e.g. zones), sorts each branch, and merges.</summary>
-    /// <param name="known">the branch's nodes that may have tasks of the group, including ineligible ones</param>
-    private static List<FittingCandidate> InBranch(
-        GroupNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> known, int level)
+    /// <param name="withTasks">the branch's nodes that may have tasks of the group, including ineligible ones</param>
+    private static List<FittingCandidate> SortBranch(
+        GroupNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> withTasks, int level)
     {
-        if (level == group.Request.Branches.Length)
+        if (level == group.Request.SpreadKeys.Length)
         {
             nodes.Sort(static (a, b) => a.Rank.CompareTo(b.Rank));
             return nodes;
         }
-        string ValueOf(Candidate candidate) => group.Request.BranchOf(candidate.Node, level);
-        var tasksIn = known.ToLookup(ValueOf, StringComparer.Ordinal);
+        string ValueOf(Candidate candidate) => group.Request.SpreadValueOf(candidate.Node, level);
+        var tasksIn = withTasks.ToLookup(ValueOf, StringComparer.Ordinal);
         var branches = new PriorityQueue<(Queue<FittingCandidate> Nodes, int Tasks), BranchRank>();
-        foreach (var below in nodes.GroupBy(node => ValueOf(node.Candidate), StringComparer.Ordinal))
+        foreach (var branchGroup in nodes.GroupBy(node => ValueOf(node.Candidate), StringComparer.Ordinal))
         {
-            Candidate[] branchNodes = [.. tasksIn[below.Key]];
+            Candidate[] branchNodes = [.. tasksIn[branchGroup.Key]];
             var tasks = branchNodes.Sum(group.TasksOn);
-            var counted = below.Select(node => node with { TasksInBranches = node.TasksInBranches.Add(tasks) });
-            Enqueue(new(InBranch(group, [.. counted], branchNodes, level + 1)), tasks);
+            var counted = branchGroup.Select(node => node with { TasksInBranches = node.TasksInBranches.Add(tasks) });
+            Enqueue(new(SortBranch(group, [.. counted], branchNodes, level + 1)), tasks);
         }
         var merged = new List<FittingCandidate>(nodes.Count);
         while (branches.TryDequeue(out var best, out _))

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 public static class NetworkRefusals
 {
     internal static RefusalDetail LostNetwork(GroupNodes group) => new(
-        $"required network {group.Request.LostNetwork} was removed", "attach the service to another network");
+        $"required network {group.Request.MissingNetwork} was removed", "attach the service to another network");
 
     internal static RefusalDetail Encryption(GroupNodes group) => new(
         $"network {group.Request.EncryptedNetwork!.Spec.Name} is encrypted, and "

@@ -13,24 +13,24 @@ public sealed record PlacementPlan(
     public const int MaxPlanTasks = 10_000;
 
     /// <summary>The immediate preemptions, each for one task that fits nowhere.</summary>
-    public ImmutableArray<PreemptedTasks> PushedOut { get; init; } = [];
+    public ImmutableArray<PreemptedTasks> Preemptions { get; init; } = [];
 
     /// <param name="state">holds the service and its revision, and none of its tasks</param>
     public static PlacementPlan Of(
         StateSnapshot state, Service service, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         ServiceTask[] tasks = [.. TasksOf(state, service, now).Take(MaxPlanTasks)];
-        var (count, waiting) = (tasks.Length, After(state, tasks.Select(Change.Create)));
-        var decision = new Scheduler().Decide(waiting, now, state.Index, usage: usage);
+        var (count, pending) = (tasks.Length, Apply(state, tasks.Select(Change.Create)));
+        var decision = new Scheduler().Decide(pending, now, state.Index, usage: usage);
         var own = decision.Placed.Where(placed => placed.Task.ServiceId == service.Id).ToArray();
-        var explained = own.Length == count ? state : After(waiting, decision.Placed.Select(Assign));
+        var explained = own.Length == count ? state : Apply(pending, decision.Placed.Select(Assign));
         return new(
             count, own.Length,
             [.. own.GroupBy(placed => placed.Node).Select(node => (node.Key, node.Count()))
                 .OrderByDescending(node => node.Item2).ThenBy(node => node.Key.Key, StringComparer.Ordinal)],
             new Explainer(explained, now, usage).Explain(explained.Revision(service.Id, service.TemplateRevision)!))
         {
-            PushedOut = [.. decision.Preempted.Where(preemption => preemption.For.ServiceId == service.Id)
+            Preemptions = [.. decision.Preempted.Where(preemption => preemption.For.ServiceId == service.Id)
                 .Select(preemption =>
                     new PreemptedTasks(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]))],
         };
@@ -63,7 +63,7 @@ public sealed record PlacementPlan(
         Status = placed.Task.Status with { State = TaskState.Assigned },
     });
 
-    private static StateSnapshot After(StateSnapshot state, IEnumerable<Change> changes)
+    private static StateSnapshot Apply(StateSnapshot state, IEnumerable<Change> changes)
     {
         var next = StateStore.After(state, new Transaction { Changes = [.. changes] }, out var refusal);
         Invariant.Require(next is not null, $"a plan's changes fit the state they are made on, but {refusal}");

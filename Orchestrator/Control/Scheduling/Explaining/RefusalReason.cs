@@ -4,10 +4,10 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// <param name="Wakes">the events after which the scheduler retries the task</param>
 internal sealed record RefusalReason(string Text, WakeEvents Wakes)
 {
-    private static readonly (WakeEvents Event, string Verb)[] OfTasks =
+    private static readonly (WakeEvents Event, string Verb)[] TaskVerbs =
         [(WakeEvents.TaskEnds, "ends"), (WakeEvents.TaskPlaced, "is placed")];
 
-    private static readonly (WakeEvents Event, string Verb)[] OfNodes =
+    private static readonly (WakeEvents Event, string Verb)[] NodeVerbs =
     [
         (WakeEvents.NodeReady, "becomes ready"), (WakeEvents.Capacity, "gains capacity"),
         (WakeEvents.NodeLabels, "changes its labels or attributes"),
@@ -20,7 +20,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
     {
         var counts = new Dictionary<NodeFilter, int>();
         foreach (var candidate in table.All)
-            if (NodeFilters.All.FirstRefusal(group, candidate) is { } filter)
+            if (NodeFilters.All.FirstFailing(group, candidate) is { } filter)
                 counts[filter] = counts.GetValueOrDefault(filter) + 1;
         return Of(group, counts);
     }
@@ -42,7 +42,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
     {
         if (node is null)
             return new("the task's node was removed", WakeEvents.NodeReady);
-        var filter = NodeFilters.All.FirstRefusal(group, node)!;
+        var filter = NodeFilters.All.FirstFailing(group, node)!;
         var retry = filter.Wakes == WakeEvents.None ? "" : $"; retried when {DescribeWakes(filter.Wakes)}";
         return new(
             $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).Problem}){retry}",
@@ -54,7 +54,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
 
     /// <summary>For example: <c>a task ends, or a node gains capacity</c>.</summary>
     public static string DescribeWakes(WakeEvents wakes) => string.Join(", or ",
-        new[] { Sentence("a task", OfTasks, wakes), Sentence("a node", OfNodes, wakes) }.OfType<string>());
+        new[] { Sentence("a task", TaskVerbs, wakes), Sentence("a node", NodeVerbs, wakes) }.OfType<string>());
 
     private static string? Sentence(string subject, (WakeEvents Event, string Verb)[] verbs, WakeEvents wakes)
     {

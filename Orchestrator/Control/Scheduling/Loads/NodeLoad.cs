@@ -44,7 +44,7 @@ internal sealed class NodeLoad
     public NodeReading Reading { get; } = new();
 
     /// <summary>The usage before the placements of the current scheduling run.</summary>
-    public LoadVector Stored { get; set; }
+    public LoadVector Baseline { get; set; }
 
     /// <summary>The usage including those placements.</summary>
     public LoadVector Used { get; set; }
@@ -52,13 +52,13 @@ internal sealed class NodeLoad
     public long ScoreWith(LoadVector added) => ScoreOf(Used + added);
 
     /// <summary>Uses the lower of prediction and latest sample, so that a spike or an estimate moves no task.</summary>
-    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.Below - Reading.Estimated);
+    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.LowMargin - Reading.Estimated);
 
     /// <inheritdoc cref="LowScoreWith"/>
-    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.Below - Reading.Estimated);
+    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.LowMargin - Reading.Estimated);
 
     /// <summary>Uses the higher of the prediction and the latest sample.</summary>
-    public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Reading.Above);
+    public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Reading.HighMargin);
 
     private long ScoreOf(LoadVector used)
     {

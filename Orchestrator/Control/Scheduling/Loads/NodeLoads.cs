@@ -19,10 +19,10 @@ internal sealed class NodeLoads(CandidateTable table)
     private UsageSnapshot? _lastUsage;
     private ResourceWeights? _weights;
     private SortedMap<StandaloneContainer>? _standalones;
-    private ILookup<NodeId, StandaloneContainer>? _containers;
+    private ILookup<NodeId, StandaloneContainer>? _containersByNode;
     private TaskDemands _demands = new(UsageSnapshot.Empty.Typical, default);
     private (double Cpu, double Memory, long Network)? _background;
-    private LoadVector _smallest;
+    private LoadVector _minCapacity;
 
     /// <summary>The loads are current, and each further placement of this run must be added.</summary>
     public bool IsActive { get; private set; }
@@ -82,10 +82,10 @@ internal sealed class NodeLoads(CandidateTable table)
             var load = node.Load!;
             var needsNewBackground = hasNewBackground && load.Reading.Sample is null;
             if (affectsAll || changed[node.Index] || needsNewBackground)
-                load.Stored = Predict(node);
-            if (load.Used != load.Stored)
+                load.Baseline = Predict(node);
+            if (load.Used != load.Baseline)
                 Changes.Add(node.Index);
-            load.Used = load.Stored; // the previous run's placements now count only if they were committed
+            load.Used = load.Baseline; // the previous run's placements now count only if they were committed
         }
     }
 
@@ -94,14 +94,14 @@ internal sealed class NodeLoads(CandidateTable table)
     {
         var smallest = hasNewNodes
             ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
-            : _smallest;
-        var hasNewDemands = smallest != _smallest || !ReferenceEquals(_usage.Typical, _lastUsage?.Typical);
+            : _minCapacity;
+        var hasNewDemands = smallest != _minCapacity || !ReferenceEquals(_usage.Typical, _lastUsage?.Typical);
         if (hasNewDemands)
-            (_smallest, _demands) = (smallest, new TaskDemands(_usage.Typical, smallest));
+            (_minCapacity, _demands) = (smallest, new TaskDemands(_usage.Typical, smallest));
         if (ReferenceEquals(_state.Standalones, _standalones))
             return hasNewDemands;
         _standalones = _state.Standalones;
-        _containers = _standalones.IsEmpty
+        _containersByNode = _standalones.IsEmpty
             ? null
             : _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
         return true;
@@ -138,10 +138,10 @@ internal sealed class NodeLoads(CandidateTable table)
         var used = reading.Predict(_demands, _state);
         if (reading.Sample is null)
             used += BackgroundOf(node.Load.Capacity);
-        if (_containers is null)
+        if (_containersByNode is null)
             return used;
         // Standalone containers (docker run) that are too new to be fully in the sample are estimated.
-        foreach (var container in _containers[node.Node.Id])
+        foreach (var container in _containersByNode[node.Node.Id])
             if (reading.Sample is null || container.Meta.CreatedAt > reading.Sample.At - NodeReading.WarmUp)
                 used += _demands.Assumed(container.Reservations);
         return used;

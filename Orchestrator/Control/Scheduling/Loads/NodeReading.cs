@@ -25,7 +25,7 @@ internal sealed class NodeReading
 
     /// <summary>In ticks: a task that has run since then is fully in the sample.</summary>
     private long _warmSince = long.MinValue;
-    private LoadVector _measured;
+    private LoadVector _hostUsage;
     private LoadVector? _background;
 
     /// <summary>Null if the host's usage is unknown.</summary>
@@ -37,10 +37,10 @@ internal sealed class NodeReading
         (rest, task) => rest - LoadVector.Of(task.Rates));
 
     /// <summary>How much less the host may use: down to the lower of its smoothed and its latest usage.</summary>
-    public LoadVector Below { get; private set; }
+    public LoadVector LowMargin { get; private set; }
 
     /// <summary>How much more the host may use: up to the higher of its smoothed and its latest usage.</summary>
-    public LoadVector Above { get; private set; }
+    public LoadVector HighMargin { get; private set; }
 
     /// <summary>The part of the last prediction that is assumed for services without samples.</summary>
     public LoadVector Estimated { get; private set; }
@@ -61,7 +61,7 @@ internal sealed class NodeReading
         }
         // Warm tasks stay warm unless the new sample is older or missing.
         var isIncremental = _tasks is not null && _warmSince >= oldWarmSince
-            && (ReferenceEquals(_tasks, tasks) || TryUpdate(_tasks, tasks, isNewSample));
+            && (ReferenceEquals(_tasks, tasks) || TryUpdateNewTasks(_tasks, tasks, isNewSample));
         _tasks = tasks;
         if (isIncremental && !isNewSample)
             return true; // only new tasks have changed, and Predict adds those
@@ -69,7 +69,7 @@ internal sealed class NodeReading
             RemoveWarmTasks();
         else
             Scan(tasks);
-        Read(tasks);
+        ComputeHostUsage(tasks);
         return true;
     }
 
@@ -77,7 +77,7 @@ internal sealed class NodeReading
     /// <param name="demands">each service's expected usage per task; cached until another instance is passed</param>
     public LoadVector Predict(TaskDemands demands, StateSnapshot state)
     {
-        var (used, estimated) = (_measured, default(LoadVector));
+        var (used, estimated) = (_hostUsage, default(LoadVector));
         foreach (ref var entry in CollectionsMarshal.AsSpan(_newTasks))
         {
             if (entry.Demands != demands)
@@ -118,7 +118,7 @@ internal sealed class NodeReading
     }
 
     /// <returns>false if a full scan is needed: only new tasks that were added or have changed are handled</returns>
-    private bool TryUpdate(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
+    private bool TryUpdateNewTasks(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
     {
         foreach (var (id, old, task) in MapDifference.Between(before, tasks))
         {
@@ -146,14 +146,14 @@ internal sealed class NodeReading
                 _newTasks.Add(new NewTask(id, task));
     }
 
-    private void Read(SortedMap<ServiceTask> tasks)
+    private void ComputeHostUsage(SortedMap<ServiceTask> tasks)
     {
         if (Sample is null)
         {
-            _measured = Below = Above = default;
+            _hostUsage = LowMargin = HighMargin = default;
             return;
         }
-        var (report, sampledNew, ended) = (Sample.Report, ReadNewTasks(), default(LoadVector));
+        var (report, sampledNew, ended) = (Sample.Report, MatchNewTasksToSample(), default(LoadVector));
         if (report.Tasks.Length > _warmTasks + sampledNew) // further entries may be of tasks that have ended
             foreach (var entry in report.Tasks)
                 if (tasks.GetValueOrDefault(entry.TaskId.Value)?.Status.State.HoldsResources() != true)
@@ -163,11 +163,11 @@ internal sealed class NodeReading
         var (low, high) = (smoothed.AtMost(latest), smoothed.AtLeast(latest));
         // Only the latest sample includes all that the new tasks use.
         var used = sampledNew > 0 ? high : smoothed;
-        (_measured, Below, Above) = (used - ended, used - low, high - used);
+        (_hostUsage, LowMargin, HighMargin) = (used - ended, used - low, high - used);
     }
 
     /// <returns>the number of new tasks that are in the sample</returns>
-    private int ReadNewTasks()
+    private int MatchNewTasksToSample()
     {
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
         var (rows, sampled) = (Sample!.Report.Tasks, 0);

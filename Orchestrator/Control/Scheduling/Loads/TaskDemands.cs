@@ -20,7 +20,7 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
     private const long MiB = 1 << 20;
 
     /// <summary>A task smaller than this fraction of the smallest node does not affect which node suits it.</summary>
-    private const int Negligible = 16;
+    private const int NegligibleDivisor = 16;
 
     /// <summary>Idle tasks must add some load, or a burst of them would go to one node.</summary>
     private static readonly LoadVector Minimum = new(LoadVector.Core / 100, 8 * MiB, 0, 0);
@@ -64,7 +64,7 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
     }
 
     private static long Round(long value, long capacity) =>
-        value <= capacity / Negligible ? 0 : 1L << Math.Min(50, (int)Math.Round(Math.Log2(value)));
+        value <= capacity / NegligibleDivisor ? 0 : 1L << Math.Min(50, (int)Math.Round(Math.Log2(value)));
 
     /// <summary>
     /// The mean of all services plus one standard deviation. With the mean alone, a lightly loaded node would collect
@@ -91,7 +91,7 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
     {
         var mean = (double)moments.Sum / typical.Count;
         var deviation = Math.Sqrt(Math.Max(0, ((double)moments.Squares / typical.Count) - (mean * mean)));
-        return (long)Math.Max(mean, Math.Min(mean + deviation, capacity / Negligible));
+        return (long)Math.Max(mean, Math.Min(mean + deviation, capacity / NegligibleDivisor));
     }
 
     private readonly record struct Moments(Int128 Sum, Int128 Squares)

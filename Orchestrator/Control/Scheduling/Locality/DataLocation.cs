@@ -36,7 +36,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
                 + $"reset --node {rejoined} {volume.Arguments}", WakeEvents.All);
         if (candidate is null)
             return new($"{volume}, which was removed from the cluster: {volume.RelocationAdvice}", WakeEvents.All);
-        var filter = NodeFilters.All.FirstRefusal(group, candidate)!;
+        var filter = NodeFilters.All.FirstFailing(group, candidate)!;
         var detail = filter.Detail(group, candidate);
         var why = candidate.Node switch
         {

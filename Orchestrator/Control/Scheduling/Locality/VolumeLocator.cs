@@ -14,13 +14,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeDraft _draft = new(state, now);
     private readonly PendingReports _reports = new(state, now);
-    private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastRuns = [];
+    private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastTasks = [];
     private bool? _hasDumpLoads;
 
     private VolumeSharing Sharing => field ??= new(state);
 
     /// <summary>Nodes by the names of the local volumes in their engines.</summary>
-    private ILookup<string, Node> Reported => field ??= (
+    private ILookup<string, Node> EngineVolumes => field ??= (
         from node in state.Nodes.Values
         from volume in node.Description.Volumes?.Volumes ?? []
         where volume.IsLocal
@@ -61,21 +61,21 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        if (HoldOf(task) is { } held)
+        if (BlockerOf(task) is { } held)
             return held;
         if (task.PinnedNode is not null || !AppliesTo(task.ServiceId, spec))
             return DataLocation.Anywhere;
         var policy = VolumeFailover.Of(state, task.ServiceId);
         var isRebalanced = IsRebalanced(task);
         var required = ImmutableArray.CreateBuilder<VolumeLocation>();
-        var (own, others) = (new List<NodeId>(), new List<NodeId>());
+        var (own, fallback) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var location = LocationOf(task, mount, policy);
             var needsNewCopy = location.Nodes.IsEmpty || (policy != FailoverPolicy.Never
-                && (isRebalanced || location.Nodes.All(node => IsLostFor(node.Id, task, spec))));
+                && (isRebalanced || location.Nodes.All(node => IsUnusable(node.Id, task, spec))));
             if (needsNewCopy)
-                others.AddRange(AlternativesFor(task, mount, policy));
+                fallback.AddRange(AlternativesFor(task, mount, policy));
             else if (policy == FailoverPolicy.Always)
                 own.AddRange(location.Nodes.Select(node => node.Id));
             else
@@ -89,16 +89,16 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         if (own.Count == 0)
             AddFallbackNodes(own, task, spec);
         own.RemoveAll(node => IsRejectedOn(node, task));
-        return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
+        return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : fallback]);
 
         // If no node met the constraints at deployment, the pin is unconfirmed until the first task runs.
         bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
             ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, spec)
-            : !isRebalanced && !IsLostFor(pin.NodeId, task, spec);
+            : !isRebalanced && !IsUnusable(pin.NodeId, task, spec);
     }
 
     /// <summary>Rebalancing evicted the slot's last task, or a task whose network or volumes it shared.</summary>
-    private bool IsRebalanced(ServiceTask task) => LastRunOf(task) is { } last
+    private bool IsRebalanced(ServiceTask task) => LastTaskOf(task) is { } last
         && (last.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
             .Any(moved => moved?.Eviction is { IsRebalancing: true });
 
@@ -114,7 +114,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             preferred.Add(lastNode);
     }
 
-    private bool IsLostFor(NodeId id, ServiceTask task, ServiceSpec spec)
+    private bool IsUnusable(NodeId id, ServiceTask task, ServiceSpec spec)
     {
         if (state.Node(id) is not { } node || !PlacementFit.Allows(node, spec))
             return true;
@@ -122,7 +122,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     }
 
     /// <summary>A location that allows no node; null unless the task waits for a hold or for a node's report.</summary>
-    public DataLocation? HoldOf(ServiceTask task)
+    public DataLocation? BlockerOf(ServiceTask task)
     {
         var mounts = VolumeMounts.Of(state, task);
         foreach (var mount in mounts)
@@ -145,25 +145,25 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     }
 
     /// <summary>The newest task of the same slot that has run.</summary>
-    public ServiceTask? LastRunOf(ServiceTask task)
+    public ServiceTask? LastTaskOf(ServiceTask task)
     {
-        if (!_lastRuns.TryGetValue(task.ServiceId, out var slots))
-            _lastRuns[task.ServiceId] = slots = VolumeMounts.LastRunOf(state, task.ServiceId);
+        if (!_lastTasks.TryGetValue(task.ServiceId, out var slots))
+            _lastTasks[task.ServiceId] = slots = VolumeMounts.LastRunOf(state, task.ServiceId);
         return slots.GetValueOrDefault(task.Slot);
     }
 
     /// <summary>A removed slot's task history is incomplete, so the stored placement record takes precedence.</summary>
-    public NodeId? LastNodeOf(ServiceTask task) => LastRunOf(task) is { Desired: < TaskState.Remove } last
+    public NodeId? LastNodeOf(ServiceTask task) => LastTaskOf(task) is { Desired: < TaskState.Remove } last
         ? last.NodeId
-        : state.Placements.GetValueOrDefault(ServiceNameOf(task))?.NodeOf(task.Slot) ?? LastRunOf(task)?.NodeId;
+        : state.Placements.GetValueOrDefault(ServiceNameOf(task))?.NodeOf(task.Slot) ?? LastTaskOf(task)?.NodeId;
 
     /// <summary>The slot's last task still holds resources there. It may belong to a removed service.</summary>
-    public bool HasPredecessorOn(NodeId node, ServiceTask task) => LastRunOf(task) is { } last && last.NodeId == node
+    public bool HasPredecessorOn(NodeId node, ServiceTask task) => LastTaskOf(task) is { } last && last.NodeId == node
         ? last.Status.State.HoldsResources()
         : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
             && old.Status.State.HoldsResources() && ServiceNameOf(old) == ServiceNameOf(task));
 
-    public bool HasNewVolume(ServiceTask task) => state.Format >= Formats.Volumes && LastRunOf(task) is null
+    public bool HasNewVolume(ServiceTask task) => state.Format >= Formats.Volumes && LastTaskOf(task) is null
         && VolumeMounts.Of(state, task).Any(
             mount => VolumeMounts.IsLocal(mount.Mount) && _draft.CopiesOf(mount.Name).Count == 0);
 
@@ -198,14 +198,14 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>After a reset the task must start empty, so it avoids the names of old copies on the node.</summary>
     private Volume NewCopy(ServiceTask task, string name, Node node)
     {
-        var (copies, volume) = (_draft.CopiesOf(name), NewRow(task, name, node) with { IsPerNode = true });
+        var (copies, volume) = (_draft.CopiesOf(name), WithUnusedId(task, name, node) with { IsPerNode = true });
         var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
             || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
         return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
     }
 
     /// <summary>Skips IDs in use: they derive from the task, which a cluster restore may place again.</summary>
-    private Volume NewRow(ServiceTask task, string name, Node node)
+    private Volume WithUnusedId(ServiceTask task, string name, Node node)
     {
         var row = _draft.New(name, node, task.Key);
         while (_draft.CopiesOf(name).Any(copy => copy.Id == row.Id || copy.Origin == row.Id))
@@ -222,7 +222,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             {
                 IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
                 // Its data is outdated, so it gets a new data ID (lineage), and backups treat it as replaced.
-                Origin = state.Format < Formats.Pods ? "" : NewRow(task, name, node).Id,
+                Origin = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id,
             }
             : NewCopy(task, name, node);
 
@@ -232,7 +232,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     {
         // A cluster with an older manager stores no volumes, so only the task history shows where the data is.
         if (state.Format < Formats.Volumes)
-            return On(VolumeMounts.IsLocal(mount.Mount) && LastRunOf(task) is { } last
+            return On(VolumeMounts.IsLocal(mount.Mount) && LastTaskOf(task) is { } last
                 && state.Node(last.NodeId!.Value) is { } node ? [node] : []);
         if (_draft.OfSlot(mount.Name, state.NameOf(task)) is { } own)
             return Of([own]);
@@ -247,7 +247,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             return Of(copies.Where(copy => copy is { IsActive: true, Slots.IsEmpty: false }
                 && !IsSharedByReplicas(task, mount)));
         // Adopts a volume that was created by hand, by Swarm mode or by an earlier version.
-        var found = On(Reported[mount.Name].Where(
+        var found = On(EngineVolumes[mount.Name].Where(
             host => PlacementFit.Allows(host, state.SpecOf(task)) && !HasGlobalServiceCopy(host, mount.Name)));
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
 
@@ -276,7 +276,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     }
 
     private bool IsPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
-        IsSharedByReplicas(task, mount) && (policy != FailoverPolicy.Never || !Sharing.HasSingleUser(mount.Name));
+        IsSharedByReplicas(task, mount) && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
 
     /// <summary>Uses the current replica count, which may differ from that of the task's revision.</summary>
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>

@@ -8,16 +8,16 @@ namespace Orchestrator.Control.Scheduling.Locality;
 /// <summary>Tracks which services mount the same volumes, so that a first placement suits all of them.</summary>
 internal sealed class VolumeSharing(StateSnapshot state)
 {
-    private readonly ILookup<string, Service> _users = (
+    private readonly ILookup<string, Service> _servicesByVolume = (
         from service in state.Services.Values
-        from name in NamesOf(service)
+        from name in LocalVolumesOf(service)
         select (Name: name, Service: service)).ToLookup(use => use.Name, use => use.Service, StringComparer.Ordinal);
 
     /// <summary>A service with one replica mounts the volume, so the volume must exist on only one node.</summary>
-    public bool HasSingleUser(string name) =>
-        _users[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
+    public bool HasSingleReplicaUser(string name) =>
+        _servicesByVolume[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
-    public bool HasGlobalUser(string name) => _users[name].Any(service => service.Spec.Mode.IsPerNode);
+    public bool HasGlobalUser(string name) => _servicesByVolume[name].Any(service => service.Spec.Mode.IsPerNode);
 
     /// <summary>Nodes that suit all services linked to this volume by shared volumes; empty if unrestricted.</summary>
     /// <param name="draft">the volumes, including those that the current scheduling decision has placed</param>
@@ -26,9 +26,9 @@ internal sealed class VolumeSharing(StateSnapshot state)
         var names = new List<string> { name };
         var services = new Dictionary<ServiceId, ServiceSpec>();
         for (var at = 0; at < names.Count; at++)
-            foreach (var service in _users[names[at]])
+            foreach (var service in _servicesByVolume[names[at]])
                 if (!service.Spec.Mode.IsPerNode && services.TryAdd(service.Id, service.Spec))
-                    names.AddRange([.. NamesOf(service).Except(names)]);
+                    names.AddRange([.. LocalVolumesOf(service).Except(names)]);
         if (services.Count < 2)
             return [];
         if (names.SelectMany(draft.CopiesOf).FirstOrDefault(copy => copy.IsBound) is { } bound)
@@ -45,7 +45,7 @@ internal sealed class VolumeSharing(StateSnapshot state)
                 .Max(other => (DateTimeOffset?)other.Meta.CreatedAt)
             : null;
 
-    private static IEnumerable<string> NamesOf(Service service) =>
+    private static IEnumerable<string> LocalVolumesOf(Service service) =>
         VolumeMounts.Of(service.Spec, service.Id, slot: 1).Where(mount => VolumeMounts.IsLocal(mount.Mount))
             .Select(mount => mount.Name);
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 internal sealed class NodeOccupants(StateSnapshot state)
 {
     private readonly Dictionary<string, ImmutableArray<Occupant>> _byNode = new(StringComparer.Ordinal);
-    private readonly Dictionary<ServiceId, int> _levels = [];
+    private readonly Dictionary<ServiceId, int> _priorities = [];
 
     /// <summary>Lowest priority first, then youngest. Excludes tasks placed in this scheduler pass.</summary>
     public ImmutableArray<Occupant> Of(Node node)
@@ -19,7 +19,7 @@ internal sealed class NodeOccupants(StateSnapshot state)
     /// <summary>Marks occupants as evicted, so their resources count as free soon.</summary>
     public void MarkLeaving(Node node, ImmutableArray<Occupant> leaving, Func<ServiceTask, ServiceTask> evict) =>
         _byNode[node.Key] = [.. Of(node).Select(occupant => leaving.Contains(occupant)
-            ? occupant with { Holder = evict(occupant.Holder) }
+            ? occupant with { Task = evict(occupant.Task) }
             : occupant)];
 
     private ImmutableArray<Occupant> Read(Node node)
@@ -27,15 +27,15 @@ internal sealed class NodeOccupants(StateSnapshot state)
         var occupants = new List<Occupant>();
         foreach (var task in state.TasksOn(node.Id).Values)
             if (task.Status.State.HoldsResources())
-                occupants.Add(Occupant.Of(state, task, LevelOf));
+                occupants.Add(Occupant.Of(state, task, PriorityOf));
         occupants.Sort(Occupant.Compare);
         return [.. occupants];
     }
 
-    private int LevelOf(ServiceTask task)
+    private int PriorityOf(ServiceTask task)
     {
-        if (!_levels.TryGetValue(task.ServiceId, out var level))
-            _levels.Add(task.ServiceId, level = Priority.Of(state, task).Level);
+        if (!_priorities.TryGetValue(task.ServiceId, out var level))
+            _priorities.Add(task.ServiceId, level = Priority.Of(state, task).Level);
         return level;
     }
 }

@@ -91,7 +91,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
-        _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.Preemptor == task.Id);
+        _occupants.Of(candidate.Node).Any(occupant => occupant.Task.Eviction?.Preemptor == task.Id);
 
     /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
     public EvictionPlan? WithoutVictims(GroupNodes group, Candidate candidate)
@@ -107,10 +107,10 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         UsageWithout(candidate, leaving => !preemptor.AreQueuesEnabled
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
-            || leaving.Holder.Eviction?.Preemptor is not null);
+            || leaving.Task.Eviction?.Preemptor is not null);
 
     private NodeUsage UsageWithout(Candidate candidate, Func<Occupant, bool> counts) => _occupants.Of(candidate.Node)
-        .Where(occupant => occupant.LeavesSoon(state, now) && counts(occupant))
+        .Where(occupant => occupant.StopsSoon(state, now) && counts(occupant))
         .Aggregate(candidate.Usage, (left, occupant) => occupant.SubtractFrom(left));
 
     private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)
@@ -119,16 +119,16 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             return free;
         var occupants = _occupants.Of(candidate.Node);
         bool Fits(NodeUsage usage) => FitsWith(usage, preemptor.Group, candidate);
-        Occupant[] lower = [.. occupants.Where(occupant => MayPreempt(preemptor, occupant, candidate))];
-        if (lower.Length == 0)
+        Occupant[] preemptible = [.. occupants.Where(occupant => MayPreempt(preemptor, occupant, candidate))];
+        if (preemptible.Length == 0)
             return null;
         var usageBefore = UsageBeforeVictims(preemptor, candidate);
-        var plan = Among(lower);
+        var plan = PlanAmong(preemptible);
         if (plan is not null && ExceedsBudget(plan.Victims))
-            return Among([.. lower.Where(occupant => !ExceedsBudget([occupant]))]) ?? plan;
+            return PlanAmong([.. preemptible.Where(occupant => !ExceedsBudget([occupant]))]) ?? plan;
         return plan;
 
-        EvictionPlan? Among(Occupant[] some) => VictimSearch.Find(some, usageBefore, Fits) is { } victims
+        EvictionPlan? PlanAmong(Occupant[] some) => VictimSearch.Find(some, usageBefore, Fits) is { } victims
             ? new EvictionPlan(
                 candidate, victims, victims.Aggregate(usageBefore, (left, victim) => victim.SubtractFrom(left)))
             : null;
@@ -136,16 +136,16 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     private bool MayPreempt(Preemptor preemptor, Occupant occupant, Candidate candidate)
     {
-        if (occupant.IsLeaving || occupant.Level >= preemptor.Priority.Level
+        if (occupant.IsStopping || occupant.Level >= preemptor.Priority.Level
             || occupant.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
-        return !preemptor.Needed.Contains(occupant.Holder.ServiceId)
-            && Gate.ReasonToWait([occupant.Holder], StopCause.Preemption) is null
-            && !_protected.Contains((candidate, occupant.Holder.ServiceId));
+        return !preemptor.Needed.Contains(occupant.Task.ServiceId)
+            && Gate.ReasonToWait([occupant.Task], StopCause.Preemption) is null
+            && !_protected.Contains((candidate, occupant.Task.ServiceId));
     }
 
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
-        Gate.ExceedsBudget([.. victims.Select(victim => victim.Holder)], StopCause.Preemption);
+        Gate.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
 
     /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
     public static bool FitsWith(NodeUsage usage, GroupNodes group, Candidate candidate)
@@ -164,7 +164,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
         {
-            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Holder)];
+            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Task)];
             if (StopPermit.Request(Gate, victims, StopCause.Preemption, out _) is not { } permit)
                 return;
             _preempted.Add(
@@ -174,7 +174,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         // Keeps lower-priority tasks from taking the capacity before this task is placed.
         Claim(preemptor, plan.Candidate, plan.Remaining);
         Protect(plan.Candidate, preemptor.Needed);
-        foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.LeavesSoon(state, now)))
+        foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.StopsSoon(state, now)))
         {
             var deadline = now - leaving.Overdue(state, now);
             if (Deadline is null || deadline < Deadline)
@@ -216,10 +216,10 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant> Victims, NodeUsage Remaining)
     : IComparable<EvictionPlan>
 {
-    private int HighestLevel => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.Level);
+    private int TopPriority => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.Level);
 
     private DateTimeOffset Oldest =>
-        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Holder.Meta.CreatedAt);
+        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Task.Meta.CreatedAt);
 
     public int CompareTo(EvictionPlan? other)
     {
@@ -227,8 +227,8 @@ internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant
             return 1;
         if (Victims.Length != other.Victims.Length)
             return Victims.Length.CompareTo(other.Victims.Length);
-        if (HighestLevel != other.HighestLevel)
-            return HighestLevel.CompareTo(other.HighestLevel);
+        if (TopPriority != other.TopPriority)
+            return TopPriority.CompareTo(other.TopPriority);
         return Oldest != other.Oldest
             ? other.Oldest.CompareTo(Oldest)
             : Candidate.TieBreaker.CompareTo(other.Candidate.TieBreaker);

@@ -9,7 +9,7 @@ internal sealed class BranchCounts
     public BranchCounts(GroupNodes group, NodePool pool)
     {
         _pool = pool;
-        if (group.Request.Branches.IsEmpty)
+        if (group.Request.SpreadKeys.IsEmpty)
             return;
         foreach (var candidate in group.Known)
             foreach (var branch in Path(candidate))

@@ -14,29 +14,29 @@ internal sealed class HotNodeRelief(
     private const int MaxFailedNodes = 32;
 
     private readonly HashSet<Candidate> _exhausted = [];
-    private int _failed;
+    private int _failedNodes;
 
     /// <summary>After planned and running moves. The low load score is used, so that a spike moves no task.</summary>
     public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All.ToArray()
         .Where(node => node.Node.IsReady && node.Load!.Reading.Sample is not null)
         .Select(node => (Node: node, Score: node.Load!.LowScoreWith(default)))
-        .Where(hot => hot.Score >= LoadMove.Hot).OrderByDescending(hot => hot.Score);
+        .Where(hot => hot.Score >= LoadMove.HighLoad).OrderByDescending(hot => hot.Score);
 
     /// <returns>null if no move clearly lowers the load of a hot node</returns>
     public TaskMove? NextMove()
     {
         foreach (var (node, score) in HotNodes(run.Nodes))
         {
-            if (_failed >= MaxFailedNodes)
+            if (_failedNodes >= MaxFailedNodes)
                 break;
             if (_exhausted.Contains(node) || scope.LoadSources?.Contains(node.Node.Id) == false)
                 continue;
             var tasks = LargestFirst(node, score);
             foreach (var task in tasks)
-                if (run.Relieve(services[task.ServiceId], task, node) is { } move)
+                if (run.MoveOffOverloaded(services[task.ServiceId], task, node) is { } move)
                     return move;
             _exhausted.Add(node);
-            _failed += tasks.Length > 0 ? 1 : 0;
+            _failedNodes += tasks.Length > 0 ? 1 : 0;
         }
         return null;
     }

@@ -12,35 +12,35 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
 {
     /// <summary>A node with this score or more counts as overloaded.</summary>
-    public const long Hot = 60 * NodeLoad.OnePercent;
+    public const long HighLoad = 60 * NodeLoad.OnePercent;
 
     /// <summary>The target must stay this far below the source: more than the usual noise of samples.</summary>
     public const long Margin = 15 * NodeLoad.OnePercent;
 
-    private const long MinRelief = 2 * NodeLoad.OnePercent;
+    private const long MinLoadDrop = 2 * NodeLoad.OnePercent;
 
     /// <summary>Whether the source's score drops enough. With many small tasks, half an average one suffices.</summary>
     public static bool JustifiesRestart(long before, long after, int tasks) =>
-        before - after >= Math.Min(MinRelief, before / (2 * Math.Max(1, tasks)));
+        before - after >= Math.Min(MinLoadDrop, before / (2 * Math.Max(1, tasks)));
 
     /// <returns>the reason for a move that lowers the higher of the two loads, or null</returns>
-    public string? ForRelief(Candidate source, Candidate target)
+    public string? ReasonToOffload(Candidate source, Candidate target)
     {
         var (before, after) = (source.Load!.LowScoreWith(Freed), source.Load.LowScoreWith(default));
-        var arrival = target.Load!.HighScoreWith(Added);
-        return HasUsableLoad(target) && before - arrival >= Margin
+        var targetAfter = target.Load!.HighScoreWith(Added);
+        return HasUsableLoad(target) && before - targetAfter >= Margin
             ? $"the load of {Name(source)} is {Percent(before)}%; after the move, {Percent(after)}%, "
-                + $"and {Percent(arrival)}% on {Name(target)}"
+                + $"and {Percent(targetAfter)}% on {Name(target)}"
             : null;
     }
 
     /// <returns>the reason for a move that balances the task counts and overloads no node further, or null</returns>
-    public string? ForAvailability(GroupNodes group, Candidate source, Candidate target)
+    public string? ReasonToSpread(GroupNodes group, Candidate source, Candidate target)
     {
         var (onSource, onTarget) = (group.StayingOn(source), group.StayingOn(target));
         return onSource > onTarget && HasUsableLoad(source) && HasUsableLoad(target)
             && group.RankOf(source).PoolRank.Share - group.RankOf(target).PoolRank.Share >= Margin
-            && target.Load!.HighScoreWith(Added) < Math.Max(Hot, source.Load!.LowScoreWith(Freed))
+            && target.Load!.HighScoreWith(Added) < Math.Max(HighLoad, source.Load!.LowScoreWith(Freed))
             ? $"{onSource + 1} of its tasks on {Name(source)}, {onTarget} on {Name(target)}"
             : null;
     }

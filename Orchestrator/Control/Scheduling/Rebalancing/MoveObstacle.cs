@@ -10,7 +10,7 @@ public static class MoveObstacle
 {
     /// <param name="withLocalData">also moves tasks that leave local data behind, unless it pins them</param>
     /// <returns>null if its tasks may be moved</returns>
-    public static Skipped? Of(StateSnapshot state, Service service, bool withLocalData)
+    public static SkippedService? Of(StateSnapshot state, Service service, bool withLocalData)
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated)
             return new(service, "not a replicated service", IsTemporary: false);
@@ -26,24 +26,24 @@ public static class MoveObstacle
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinnedByData(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
                 IsTemporary: false);
-        if (!withLocalData && KeepsLocalData(state, service) is { } subject)
+        if (!withLocalData && LocalDataOwners(state, service) is { } subject)
             return new(service, $"{subject} keep local data that would not move with them: name the service "
                 + "explicitly to move them anyway", IsTemporary: false);
         return BusyReason(state, service) is { } reason ? new(service, reason, IsTemporary: true) : null;
     }
 
     /// <returns>a description of the tasks with local data; null if there are none</returns>
-    private static string? KeepsLocalData(StateSnapshot state, Service service)
+    private static string? LocalDataOwners(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
-        if (tasks.Exists(UsesItsNode))
+        if (tasks.Exists(HasLocalData))
             return "its tasks";
-        return tasks.SelectMany(task => SharedTasks.AllSharersOf(task, state)).Any(UsesItsNode)
+        return tasks.SelectMany(task => SharedTasks.AllSharersOf(task, state)).Any(HasLocalData)
             ? "tasks that share its network or volumes"
             : null;
 
         // Nothing forces this move, so it does not assume that other nodes have the same host files.
-        bool UsesItsNode(ServiceTask task) => LocalData.KindOf(state, task) >= LocalDataKind.HostFiles;
+        bool HasLocalData(ServiceTask task) => LocalData.KindOf(state, task) >= LocalDataKind.HostFiles;
     }
 
     private static string? BusyReason(StateSnapshot state, Service service)

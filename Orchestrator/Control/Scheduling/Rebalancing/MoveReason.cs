@@ -34,7 +34,7 @@ internal static class MoveReason
             if (atSource[level] < atTarget[level])
                 return null;
             if (atSource[level] > atTarget[level])
-                return $"{atSource[level] + 1} of its tasks in {group.Request.Branches[level].Key} "
+                return $"{atSource[level] + 1} of its tasks in {group.Request.SpreadKeys[level].Key} "
                     + $"{BranchName(group, source, level)}, {atTarget[level]} in {BranchName(group, target, level)}";
         }
         if (byLoad is not null)
@@ -64,7 +64,7 @@ internal static class MoveReason
     }
 
     private static string BranchName(GroupNodes group, Candidate candidate, int level) =>
-        group.Request.Branches[level].ValueOf(candidate.Node) is { Length: > 0 } value ? value : "(none)";
+        group.Request.SpreadKeys[level].ValueOf(candidate.Node) is { Length: > 0 } value ? value : "(none)";
 
     private static string Name(Candidate candidate) => candidate.Node.Description.Hostname;
 }

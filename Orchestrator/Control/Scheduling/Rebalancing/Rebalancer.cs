@@ -30,10 +30,10 @@ public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node
 }
 
 /// <param name="IsTemporary">whether a retry is worthwhile</param>
-public sealed record Skipped(Service Service, string Why, bool IsTemporary);
+public sealed record SkippedService(Service Service, string Why, bool IsTemporary);
 
 /// <param name="InProgress">the number of earlier moves still in progress</param>
-public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<Skipped> LeftAlone, int InProgress)
+public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<SkippedService> SkippedServices, int InProgress)
 {
     /// <summary>Still hot after all moves, hottest first. Empty unless a service has the usage strategy.</summary>
     public ImmutableArray<HotNode> HotNodes { get; init; } = [];
@@ -54,7 +54,7 @@ public static class Rebalancer
 
     /// <summary>Marks the tasks for eviction. They are then replaced within the service's update limits.</summary>
     /// <returns>changes that require the service to be unchanged</returns>
-    public static IEnumerable<Change> Begin(IEnumerable<TaskMove> moves, DateTimeOffset now) => moves
+    public static IEnumerable<Change> Evict(IEnumerable<TaskMove> moves, DateTimeOffset now) => moves
         .GroupBy(move => move.Service.Key, StringComparer.Ordinal)
         .SelectMany(moved => moved
             .Select(move => Change.Update(
@@ -64,7 +64,7 @@ public static class Rebalancer
     public static RebalancePlan Plan(
         StateSnapshot state, RebalanceScope scope, DateTimeOffset now, UsageSnapshot? usage = null)
     {
-        var (movable, skipped) = (new List<Service>(), ImmutableArray.CreateBuilder<Skipped>());
+        var (movable, skipped) = (new List<Service>(), ImmutableArray.CreateBuilder<SkippedService>());
         foreach (var service in scope.Services)
             if (MoveObstacle.Of(state, service, scope.WithLocalData) is { } obstacle)
                 skipped.Add(obstacle);

@@ -14,7 +14,7 @@ public sealed class RebalancingController : IController
     private const int MaxMovesInProgress = 5;
 
     /// <summary>The dry run's limit. Higher, so that a node is not missed when the ranking by load jitters.</summary>
-    private const int ObservedMoves = 50;
+    private const int MaxDryRunMoves = 50;
 
     /// <summary>How long node states must be stable first, because nodes often return together.</summary>
     private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(30);
@@ -23,16 +23,16 @@ public sealed class RebalancingController : IController
     private static readonly TimeSpan LoadCheckPeriod = TimeSpan.FromSeconds(30);
 
     /// <summary>A task leaves a node for its load only if every check for this long found such a move.</summary>
-    private static readonly TimeSpan Sustained = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan MinOverloadTime = TimeSpan.FromMinutes(2);
 
     /// <summary>Limits how often one slot restarts when its load keeps changing.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(5);
 
     /// <summary>Since when each dry run has moved a task off the node for its load. A new leader starts over.</summary>
-    private Dictionary<NodeId, DateTimeOffset> _movableSince = [];
+    private Dictionary<NodeId, DateTimeOffset> _overloadedSince = [];
 
     /// <summary>Whether a service had opted in at the last decision. Otherwise no task matters.</summary>
-    private bool _isUsed = true;
+    private bool _hasOptedIn = true;
 
     public string Name => "rebalancing";
 
@@ -45,10 +45,10 @@ public sealed class RebalancingController : IController
     {
         var (state, now) = (context.State, context.Now);
         var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
-        var movableSince = _movableSince;
-        _movableSince = [];
-        _isUsed = services.Length > 0;
-        if (!_isUsed)
+        var overloadedSince = _overloadedSince;
+        _overloadedSince = [];
+        _hasOptedIn = services.Length > 0;
+        if (!_hasOptedIn)
             return new([], null);
         if (LastChange(state, now) is { } last && last + StableTime > now)
             return new([], last + StableTime);
@@ -58,27 +58,27 @@ public sealed class RebalancingController : IController
         };
         Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
         if (byUsage.Length > 0)
-            Observe(context, scope with { Services = byUsage, MaxMoves = ObservedMoves }, movableSince);
-        var sustained = _movableSince.Where(node => now - node.Value >= Sustained)
+            TrackOverload(context, scope with { Services = byUsage, MaxMoves = MaxDryRunMoves }, overloadedSince);
+        var sustained = _overloadedSince.Where(node => now - node.Value >= MinOverloadTime)
             .Select(node => node.Key).ToHashSet();
         var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
         foreach (var move in plan.Moves)
-            _movableSince.Remove(move.From.Id);
+            _overloadedSince.Remove(move.From.Id);
         var transactions = plan.Moves.GroupBy(move => move.Service.Id)
-            .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }).ToImmutableArray();
+            .Select(moves => new Transaction { Changes = [.. Rebalancer.Evict(moves, now)] }).ToImmutableArray();
         if (byUsage.Length > 0)
             return new(transactions, now + LoadCheckPeriod);
-        var hasTemporaryObstacle = plan.LeftAlone.Any(skipped => skipped.IsTemporary);
+        var hasTemporaryObstacle = plan.SkippedServices.Any(skipped => skipped.IsTemporary);
         return new(transactions, hasTemporaryObstacle ? now + StableTime : CooldownEnd(state, services, now));
     }
 
     /// <summary>A dry run, which records the nodes that a task would leave because of their load.</summary>
-    private void Observe(
+    private void TrackOverload(
         ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
     {
         foreach (var move in Rebalancer.Plan(context.State, scope, context.Now, context.Usage).Moves)
             if (move.DependsOnLoad)
-                _movableSince[move.From.Id] =
+                _overloadedSince[move.From.Id] =
                     before.TryGetValue(move.From.Id, out var since) && since < context.Now ? since : context.Now;
     }
 
@@ -98,7 +98,7 @@ public sealed class RebalancingController : IController
             && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
         Table.Nodes => HasChanged(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
         Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
-        Table.Tasks => _isUsed && IsMoving(before, key.Key) && !IsMoving(now, key.Key),
+        Table.Tasks => _hasOptedIn && IsMoving(before, key.Key) && !IsMoving(now, key.Key),
         _ => false,
     };
 

@@ -50,22 +50,22 @@ internal sealed class RebalancingRun
                 || task.NodeId is not { } node || _table.Find(node.Value) is not { } source)
                 continue;
             var load = LoadOf([task]);
-            source.Load!.Stored -= load.Freed;
+            source.Load!.Baseline -= load.Freed;
             Refresh(source);
             if (task is { Desired: <= TaskState.Complete, Eviction.IsGraceful: true }
                 && LikelyTarget(task, source) is { } target)
             {
-                target.Load!.Stored += load.Added;
+                target.Load!.Baseline += load.Added;
                 Refresh(target);
             }
         }
     }
 
     /// <summary>Moves the task off an overloaded node, if the scheduler's choice stays clearly less loaded.</summary>
-    public TaskMove? Relieve(Service service, ServiceTask task, Candidate source)
+    public TaskMove? MoveOffOverloaded(Service service, ServiceTask task, Candidate source)
     {
         _pools.Trim();
-        return FindMove(SchedulingRequest.Of(service, _state), task, source, relieves: true) is { } found
+        return FindMove(SchedulingRequest.Of(service, _state), task, source, isOverloaded: true) is { } found
             && StateAfter(task, found) is { } state
             ? ApplyMove(service, task, found, state)
             : null;
@@ -82,7 +82,7 @@ internal sealed class RebalancingRun
             .ToDictionary(node => node.Key, node => node.OrderByDescending(task => task.Meta.CreatedAt)
                 .ThenBy(task => task.Key, StringComparer.Ordinal).First(), StringComparer.Ordinal);
         foreach (var source in FullestFirst(tasks.Keys, ReadGroup(request)).Take(MaxSources))
-            if (FindMove(request, tasks[source.Node.Key], source, relieves: false) is { } found
+            if (FindMove(request, tasks[source.Node.Key], source, isOverloaded: false) is { } found
                 && StateAfter(tasks[source.Node.Key], found) is { } state)
                 return ApplyMove(service, tasks[source.Node.Key], found, state);
         return null;
@@ -126,7 +126,7 @@ internal sealed class RebalancingRun
     {
         var branches = new BranchCounts(group, _pools.For(group));
         var sorted = nodes.Select(_table.Find).OfType<Candidate>().OrderBy(_ => 0);
-        for (var level = 0; level < group.Request.Branches.Length; level++)
+        for (var level = 0; level < group.Request.SpreadKeys.Length; level++)
         {
             var depth = level;
             sorted = sorted.ThenByDescending(node => branches.Of(node)[depth]);
@@ -137,7 +137,7 @@ internal sealed class RebalancingRun
     }
 
     /// <summary>Removes a task from its node and finds where the scheduler would place it now.</summary>
-    private FoundMove? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool relieves)
+    private FoundMove? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool isOverloaded)
     {
         var load = TakeOffNode(request, task, source);
         var group = ReadGroup(request, source);
@@ -164,7 +164,7 @@ internal sealed class RebalancingRun
             dependsOnLoad = true;
             if (_scope.LoadSources?.Contains(source.Node.Id) == false)
                 return null;
-            return relieves ? load.ForRelief(source, target) : load.ForAvailability(group, source, target);
+            return isOverloaded ? load.ReasonToOffload(source, target) : load.ReasonToSpread(group, source, target);
         }
     }
 
@@ -229,8 +229,8 @@ internal sealed class RebalancingRun
         _moved.Add(task.Key);
         if (_table.Loads.IsActive)
         {
-            source.Load!.Stored -= found.Load.Freed;
-            found.Target.Load!.Stored += found.Load.Added;
+            source.Load!.Baseline -= found.Load.Freed;
+            found.Target.Load!.Baseline += found.Load.Added;
         }
         foreach (var candidate in changed.Prepend(source).Append(found.Target).ToArray())
             Refresh(candidate);
@@ -243,7 +243,7 @@ internal sealed class RebalancingRun
     /// <summary>The scheduler's view of all nodes for this service, in the simulated state.</summary>
     private GroupNodes ReadGroup(SchedulingRequest request, Candidate? leaving = null)
     {
-        var group = new GroupNodes(request, _table, _colocation, _networks).Read(_state, _now);
+        var group = new GroupNodes(request, _table, _colocation, _networks).LoadFromState(_state, _now);
         if (leaving is not null)
             group.AddLeaving(leaving.Node.Key);
         return group;
@@ -254,7 +254,7 @@ internal sealed class RebalancingRun
     {
         candidate.Usage = _state.UsageOf(candidate.Node.Id);
         if (candidate.Load is { } load)
-            load.Used = load.Stored;
+            load.Used = load.Baseline;
         _table.Journal.Add(candidate.Index);
     }
 

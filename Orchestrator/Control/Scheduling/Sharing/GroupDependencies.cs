@@ -8,32 +8,32 @@ namespace Orchestrator.Control.Scheduling.Sharing;
 /// </summary>
 internal sealed class GroupDependencies
 {
-    private readonly ImmutableArray<Sources> _all;
+    private readonly ImmutableArray<Sources> _dependencies;
     private readonly Dictionary<TaskId, int> _sharers = [];
 
     /// <param name="own">the tasks of the group's service and revision that are not leaving</param>
     public GroupDependencies(IEnumerable<Sources> all, IEnumerable<ServiceTask> own)
     {
-        _all = [.. all];
+        _dependencies = [.. all];
         foreach (var task in own)
-            Count(task.Grant?.Shared ?? []);
+            CountSharer(task.Grant?.Shared ?? []);
     }
 
-    private GroupDependencies() => _all = [];
+    private GroupDependencies() => _dependencies = [];
 
     public static GroupDependencies None { get; } = new();
 
-    public bool IsEmpty => _all.IsEmpty;
+    public bool IsEmpty => _dependencies.IsEmpty;
 
     /// <summary>The nodes with a source for the first dependency. No other node is eligible.</summary>
-    public IEnumerable<int> NodesOfFirst() => _all.IsEmpty ? [] : _all[0].ByNode.Keys;
+    public IEnumerable<int> NodesOfFirst() => _dependencies.IsEmpty ? [] : _dependencies[0].ByNode.Keys;
 
     public bool AreMet(Candidate candidate) => FirstUnmet(candidate) is null;
 
     /// <summary>The first dependency with no usable source on the node, or null.</summary>
     public Sources? FirstUnmet(Candidate candidate)
     {
-        foreach (var sources in _all)
+        foreach (var sources in _dependencies)
             if (sources.On(candidate).Count == 0 || (sources.HasUnassigned && IsFull(candidate, sources)))
                 return sources;
         return null;
@@ -42,7 +42,7 @@ internal sealed class GroupDependencies
     /// <summary>Whether all of some dependency's sources on the node already have their even share.</summary>
     public bool IsFull(Candidate candidate)
     {
-        foreach (var sources in _all)
+        foreach (var sources in _dependencies)
             if (IsFull(candidate, sources))
                 return true;
         return false;
@@ -52,10 +52,10 @@ internal sealed class GroupDependencies
     /// <param name="tasks">the group's task count on the node</param>
     public int Load(Candidate candidate, int tasks)
     {
-        if (tasks == 0 || _all.IsEmpty)
+        if (tasks == 0 || _dependencies.IsEmpty)
             return tasks;
         var fewest = int.MaxValue;
-        foreach (var sources in _all)
+        foreach (var sources in _dependencies)
             fewest = Math.Min(fewest, sources.On(candidate).Count);
         return fewest == 0 ? tasks : tasks / fewest;
     }
@@ -63,17 +63,17 @@ internal sealed class GroupDependencies
     /// <summary>Chooses and records one source per dependency for the next task on the node.</summary>
     public ImmutableArray<SharedTask> Choose(Candidate candidate)
     {
-        if (_all.IsEmpty)
+        if (_dependencies.IsEmpty)
             return [];
         ImmutableArray<SharedTask> chosen =
         [
-            .. _all.Select(sources => new SharedTask
+            .. _dependencies.Select(sources => new SharedTask
             {
                 Service = sources.Dependency.Service,
                 TaskId = sources.On(candidate).MinBy(task => SourceRank(task, sources))!.Id,
             }),
         ];
-        Count(chosen);
+        CountSharer(chosen);
         return chosen;
     }
 
@@ -90,7 +90,7 @@ internal sealed class GroupDependencies
 
     private int SharersOf(ServiceTask task) => _sharers.GetValueOrDefault(task.Id);
 
-    private void Count(ImmutableArray<SharedTask> shared)
+    private void CountSharer(ImmutableArray<SharedTask> shared)
     {
         foreach (var task in shared.Select(item => item.TaskId).Distinct()) // may be listed by both name and ID
             _sharers[task] = _sharers.GetValueOrDefault(task) + 1;

@@ -44,14 +44,14 @@ public static class SharedTasks
         IEnumerable<Dependency> dependencies, IEnumerable<ServiceId> services, StateSnapshot state)
     {
         var all = new HashSet<ServiceId>();
-        var pending = new Stack<ServiceId>(services.Concat(Named(dependencies)));
+        var pending = new Stack<ServiceId>(services.Concat(IdsOf(dependencies)));
         while (pending.TryPop(out var next))
             if (all.Add(next) && state.Service(next) is { } service)
-                foreach (var needed in Named(Dependencies.Of(service.Spec)))
+                foreach (var needed in IdsOf(Dependencies.Of(service.Spec)))
                     pending.Push(needed);
         return all;
 
-        IEnumerable<ServiceId> Named(IEnumerable<Dependency> list) =>
+        IEnumerable<ServiceId> IdsOf(IEnumerable<Dependency> list) =>
             list.Select(item => state.ResolveService(item.Service)?.Id).OfType<ServiceId>();
     }
 

@@ -79,7 +79,7 @@ public struct HistoryRow
     }
 
     /// <param name="start">the start of the row's time step, in Unix seconds</param>
-    public readonly HistoryRow Sealed(long start) => this with { _checksum = ChecksumAt(start) };
+    public readonly HistoryRow WithChecksum(long start) => this with { _checksum = ChecksumAt(start) };
 
     public readonly bool IsIntact(long start) => _checksum == ChecksumAt(start);
 

@@ -13,7 +13,7 @@ internal sealed class ServiceSeries(ServiceId id)
     private const double MinCoverage = 0.8;
 
     /// <summary>A throttled task is measured slightly below its limit.</summary>
-    private const double AtLimit = 0.9;
+    private const double AtLimitRatio = 0.9;
 
     private readonly ulong _key = HistoryRow.KeyOf(id);
     private MetricAccumulator _step;
@@ -28,7 +28,7 @@ internal sealed class ServiceSeries(ServiceId id)
     private object? _tasks;
     private SortedMap<ServiceTask>? _failures;
     private int _running;
-    private int _expected;
+    private int _reporting;
 
     public void Add(UsageRates task)
     {
@@ -63,7 +63,7 @@ internal sealed class ServiceSeries(ServiceId id)
             _step.Add(UsageMetric.PeakTaskCpu, _sums.MaxCpu);
             _step.Add(UsageMetric.PeakTaskMemory, _sums.MaxMemory);
             _step.Add(UsageMetric.BusiestTaskCpu, _sums.MaxCpu);
-            _step.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimit * _cpuLimit ? 1 : 0);
+            _step.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimitRatio * _cpuLimit ? 1 : 0);
         }
         _sums = default;
     }
@@ -81,9 +81,9 @@ internal sealed class ServiceSeries(ServiceId id)
     {
         if (_sums.Count == 0)
             return _running == 0 ? 1 : double.NaN;
-        if (_sums.Count >= _expected)
+        if (_sums.Count >= _reporting)
             return 1;
-        return _sums.Count >= MinCoverage * _expected ? (double)_expected / _sums.Count : double.NaN;
+        return _sums.Count >= MinCoverage * _reporting ? (double)_reporting / _sums.Count : double.NaN;
     }
 
     private void RecordSpecChanges(StateSnapshot state, Service service, DateTimeOffset since, long now)
@@ -118,17 +118,17 @@ internal sealed class ServiceSeries(ServiceId id)
         _failures = failures;
     }
 
-    private void CountTasks(StateSnapshot state, DateTimeOffset reportedIfOlder)
+    private void CountTasks(StateSnapshot state, DateTimeOffset startedBefore)
     {
         var tasks = state.TasksOf(id);
-        if (ReferenceEquals(tasks, _tasks) && _expected == _running)
+        if (ReferenceEquals(tasks, _tasks) && _reporting == _running)
             return;
-        (_tasks, _running, _expected) = (tasks, 0, 0);
+        (_tasks, _running, _reporting) = (tasks, 0, 0);
         foreach (var task in tasks.Values)
             if (task.Status.State == TaskState.Running && task.Desired <= TaskState.Complete)
             {
                 _running++;
-                _expected += task.RunningSince > reportedIfOlder ? 0 : 1;
+                _reporting += task.RunningSince > startedBefore ? 0 : 1;
             }
     }
 

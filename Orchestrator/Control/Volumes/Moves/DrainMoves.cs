@@ -22,7 +22,7 @@ public static class DrainMoves
         var failed = FailuresOf(state, node).Where(move => !move.IsTargetFault).SelectMany(move => move.Volumes)
             .ToHashSet();
         return state.VolumesOn(node.Id).Where(copy => copy.IsActive && (copy.IsBound || !copy.Slots.IsEmpty)
-            && !failed.Contains(copy.Name) && !IsCache(state, copy));
+            && !failed.Contains(copy.Name) && !IsDisposable(state, copy));
     }
 
     /// <summary>Such a move's record keeps the current drain from retrying the volumes.</summary>
@@ -49,20 +49,20 @@ public static class DrainMoves
     private static ImmutableArray<Change> Start(
         StateSnapshot state, Node node, MoveGroup group, string id, DateTimeOffset now)
     {
-        var move = MoveRecords.RowOf(group, id, now) with { Drain = Draining.MoveRequestOf(node)! };
+        var move = MoveRecords.NewMove(group, id, now) with { Drain = Draining.MoveRequestOf(node)! };
         var tried = FailuresOf(state, node).Where(failure => failure.Volumes.Intersect(move.Volumes).Any())
             .Select(failure => failure.Target).ToHashSet();
-        var reason = group.Obstacle() ?? (tried.Count >= MaxTargets ? $"gave up after {MaxTargets} nodes" : null);
+        var reason = group.SourceProblem() ?? (tried.Count >= MaxTargets ? $"gave up after {MaxTargets} nodes" : null);
         if (reason is not null)
             return Failure(move, reason);
         foreach (var target in TargetsOf(state, group).Where(other => !tried.Contains(other.Id)))
-            if (group.RefusalBy(target) is { } refusal)
+            if (group.TargetProblem(target) is { } refusal)
                 reason ??= $"no node can take it; for example, {refusal}";
             else
                 return MoveRecords.Begin(state, group, target, move);
-        var mayGetTarget = state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
+        var targetMayRecover = state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
             && !tried.Contains(other.Id) && MayRecover(other, TargetWaitLimit, now));
-        if (mayGetTarget)
+        if (targetMayRecover)
             return [];
         return Failure(move, reason ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
     }
@@ -103,7 +103,7 @@ public static class DrainMoves
             .ThenBy(node => state.UsageOf(node.Id).Tasks);
     }
 
-    private static bool IsCache(StateSnapshot state, Volume copy) => !copy.Slots.IsEmpty && copy.Slots.All(slot =>
+    private static bool IsDisposable(StateSnapshot state, Volume copy) => !copy.Slots.IsEmpty && copy.Slots.All(slot =>
         state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]) is { } service
         && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Always);
 }

@@ -20,7 +20,7 @@ public sealed class MoveGroup
     private readonly List<Volume> _copies;
 
     /// <summary>For each slot, a hypothetical task like the one that will start on the target.</summary>
-    private readonly Dictionary<(ServiceId, int), ServiceTask> _successors = [];
+    private readonly Dictionary<(ServiceId, int), ServiceTask> _trialTasks = [];
 
     private ServiceTask? _globalUser;
 
@@ -31,7 +31,7 @@ public sealed class MoveGroup
         // A transitive closure: the list grows while it is read.
         for (var at = 0; at < _copies.Count; at++)
         {
-            _copies.AddRange(PartnersInRemovedServices(_copies[at]));
+            _copies.AddRange(CoMountedByRemovedServices(_copies[at]));
             foreach (var task in UsersOf(_copies[at]))
                 AddUser(task, draft);
         }
@@ -39,10 +39,10 @@ public sealed class MoveGroup
 
     public IReadOnlyList<Volume> Copies => _copies;
 
-    public IEnumerable<Service> Services => _successors.Values.DistinctBy(task => task.ServiceId)
+    public IEnumerable<Service> Services => _trialTasks.Values.DistinctBy(task => task.ServiceId)
         .Select(task => _state.Service(task.ServiceId)!);
 
-    public static string? ObstacleOn(Node? node, string hostname) => node switch
+    public static string? NodeProblem(Node? node, string hostname) => node switch
     {
         null => $"node {hostname} was removed from the cluster",
         { IsReady: false } => $"node {hostname} is {node.Status.State.Name()}",
@@ -52,7 +52,7 @@ public sealed class MoveGroup
     };
 
     /// <returns>why the copies cannot leave their node; null if they can</returns>
-    public string? Obstacle()
+    public string? SourceProblem()
     {
         if (_copies.Count > MaxVolumes)
             return $"more than {MaxVolumes} volumes would have to move together";
@@ -71,7 +71,7 @@ public sealed class MoveGroup
                     + $"{copy.DisplayName}, and cannot follow it: remove that container first";
         }
         var source = _state.Node(_copies[0].NodeId);
-        var obstacle = ObstacleOn(source, _copies[0].Hostname);
+        var obstacle = NodeProblem(source, _copies[0].Hostname);
         return source is { IsDown: false }
             ? obstacle
             : $"{obstacle}: {VolumeAdvice.Lost(EngineNames.Arguments(_copies[0].Name))}";
@@ -79,10 +79,10 @@ public sealed class MoveGroup
 
     /// <summary>Runs the scheduler's filters on the state as it would be after the move.</summary>
     /// <returns>null if the node accepts the copies and all their tasks</returns>
-    public string? RefusalBy(Node target)
+    public string? TargetProblem(Node target)
     {
         var name = target.Description.Hostname;
-        if (ObstacleOn(target, name) is { } obstacle)
+        if (NodeProblem(target, name) is { } obstacle)
             return obstacle;
         if (!target.IsSchedulable)
             return $"node {name} accepts no tasks: see swarmnet explain node {name}";
@@ -96,7 +96,7 @@ public sealed class MoveGroup
             var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
             VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, hold), [copy]);
         }
-        return RefusalOfTasks(After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
+        return PlacementProblem(After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
     }
 
     /// <summary>Records the task's slot, and adds the other volumes that it mounts on the node.</summary>
@@ -109,8 +109,8 @@ public sealed class MoveGroup
             _globalUser = task;
             return;
         }
-        var successor = SuccessorIn(service, task.Slot);
-        _successors.TryAdd((service.Id, task.Slot), successor);
+        var successor = TrialTask(service, task.Slot);
+        _trialTasks.TryAdd((service.Id, task.Slot), successor);
         foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, successor)))
             if (draft.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
                 && !_copies.Exists(copy => copy.Name == other.Name))
@@ -118,13 +118,13 @@ public sealed class MoveGroup
     }
 
     /// <summary>Places the tasks on the target one by one, so that each sees the earlier ones.</summary>
-    private string? RefusalOfTasks(StateSnapshot state, Node target)
+    private string? PlacementProblem(StateSnapshot state, Node target)
     {
         var name = target.Description.Hostname;
-        foreach (var task in _successors.Values.OrderBy(task => Dependencies.Of(_state.SpecOf(task)).Length))
+        foreach (var task in _trialTasks.Values.OrderBy(task => Dependencies.Of(_state.SpecOf(task)).Length))
         {
             var revision = state.Revision(task.ServiceId, task.Revision)!;
-            if (IsScaledAway(task))
+            if (IsScaledDown(task))
             {
                 if (!PlacementFit.Allows(target, revision.Spec))
                     return $"node {name} does not meet the placement constraints of service {revision.Spec.Name}";
@@ -143,12 +143,12 @@ public sealed class MoveGroup
         ?? throw new InvariantException($"a trial move is valid, but was refused: {refusal}");
 
     /// <summary>The slot keeps its data, but needs no resources or ports.</summary>
-    private bool IsScaledAway(ServiceTask successor) => !_state.SpecOf(successor).Mode.IsJob
+    private bool IsScaledDown(ServiceTask successor) => !_state.SpecOf(successor).Mode.IsJob
         && !_state.TasksOf(successor.ServiceId).Values.Any(
             task => task.Slot == successor.Slot && task.Desired <= TaskState.Complete);
 
     /// <summary>A removed service may be deployed again, and each slot then needs its volumes on one node.</summary>
-    private Volume[] PartnersInRemovedServices(Volume copy)
+    private Volume[] CoMountedByRemovedServices(Volume copy)
     {
         var slots = copy.Slots.RemoveAll(slot => ServiceOf(copy, slot) is not null);
         if (slots.IsEmpty)
@@ -171,11 +171,11 @@ public sealed class MoveGroup
             let dot = slot.LastIndexOf('.')
             let service = ServiceOf(copy, slot)
             where service is { Spec.Mode.IsPerNode: false }
-            let task = SuccessorIn(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
+            let task = TrialTask(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
             where VolumeMounts.Of(_state, task).Any(mount => mount.Name == copy.Name)
             select task);
 
-    private static ServiceTask SuccessorIn(Service service, int slot) => new()
+    private static ServiceTask TrialTask(Service service, int slot) => new()
     {
         Id = new TaskId($"trial-{service.Id}-{slot}"), ServiceId = service.Id, Revision = service.TemplateRevision,
         Slot = slot, Status = new TaskStatus { State = TaskState.Assigned },

@@ -11,7 +11,7 @@ public static class MoveRecords
     public static VolumeMove? LatestOf(StateSnapshot state, string name) =>
         AllIn(state).Where(move => move.Volumes.Contains(name)).MaxBy(move => (!move.IsFinished, move.Meta.CreatedAt));
 
-    public static VolumeMove RowOf(MoveGroup group, string id, DateTimeOffset now) => new()
+    public static VolumeMove NewMove(MoveGroup group, string id, DateTimeOffset now) => new()
     {
         Id = id,
         Meta = ObjectMeta.New(now),
@@ -25,7 +25,7 @@ public static class MoveRecords
     {
         move = move with { Target = target.Id, TargetName = target.Description.Hostname };
         var draft = new VolumeDraft(state, move.Meta.CreatedAt);
-        VolumeHolds.Mark(draft, group.Copies, HoldOf(move));
+        VolumeHolds.Hold(draft, group.Copies, HoldOf(move));
         foreach (var name in move.Volumes)
             VolumeSwitch.Begin(draft, name, target, HoldOf(move));
         return [Change.Create(move), .. draft.Changes];

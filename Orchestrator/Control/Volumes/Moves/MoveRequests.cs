@@ -19,9 +19,9 @@ public static class MoveRequests
             throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);
         VolumeRefusals.RequireNoHold(group.Copies);
-        return (group.Obstacle() ?? group.RefusalBy(target)) is { } reason
+        return (group.SourceProblem() ?? group.TargetProblem(target)) is { } reason
             ? throw StorageException.Conflict($"cannot move volume {copy.DisplayName}: {reason}")
-            : MoveRecords.Begin(state, group, target, MoveRecords.RowOf(group, id, now));
+            : MoveRecords.Begin(state, group, target, MoveRecords.NewMove(group, id, now));
     }
 
     /// <summary>The leader ends the transfer first, and then releases the volumes.</summary>

@@ -44,7 +44,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private Node[] Nodes => [state.Node(move.Source)!, state.Node(move.Target!.Value)!];
 
-    private TimeSpan InPhase => now - move.PhaseSince;
+    private TimeSpan TimeInPhase => now - move.PhaseSince;
 
     /// <summary>The previous leader's clock may have been ahead.</summary>
     private TimeSpan SinceUpdate => (now - move.Meta.UpdatedAt).Duration();
@@ -58,7 +58,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         if (move.IsCancelRequested || isDrainWithdrawn)
             return End(VolumeMovePhase.Cancelled, "");
         // Permanent failures are checked before the interruptions, which are retried.
-        if (LostCopy() is { } lost)
+        if (LostCopyError() is { } lost)
             return Fail(lost);
         if (transfer is { Error: { } error })
             return transfer.IsFatal ? Fail(error) : Interrupt(error);
@@ -101,7 +101,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             VolumeMovePhase.Copying when IsWorthAnotherPass(status) => new([], TransferCommand.Pass),
             VolumeMovePhase.Stopping => AwaitStop(),
             VolumeMovePhase.Finishing => status.IsFinal ? Switch() : new([], TransferCommand.FinalPass),
-            _ => Stop(status), // Copying with no further pass, or Waiting
+            _ => StopTasks(status), // Copying with no further pass, or Waiting
         };
     }
 
@@ -109,12 +109,12 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private static bool IsWorthAnotherPass(TransferStatus last) => last.Passes < 2
         || (last.Passes < MaxLivePasses && last.Bytes > SmallChangeBytes && last.Bytes < last.PreviousBytes * 0.75);
 
-    private string? LostCopy()
+    private string? LostCopyError()
     {
         if (state.Node(move.Source) is null)
-            return MoveGroup.ObstacleOn(null, move.SourceName);
+            return MoveGroup.NodeProblem(null, move.SourceName);
         if (state.Node(move.Target!.Value) is null)
-            return MoveGroup.ObstacleOn(null, move.TargetName);
+            return MoveGroup.NodeProblem(null, move.TargetName);
         return Sources.Count(copy => copy.IsActive) < move.Volumes.Length || Targets.Length < move.Volumes.Length
             ? "a failover, a rejoined node or a recovery of the cluster has changed the volume"
             : null;
@@ -125,11 +125,11 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             ? new([Update(move with { Pass = busy.Passes, Bytes = busy.Bytes })])
             : MoveDecision.Nothing;
 
-    private MoveDecision Stop(TransferStatus idle)
+    private MoveDecision StopTasks(TransferStatus idle)
     {
         if (ReasonToWait() is { } reason)
             return Wait(idle, reason);
-        if (Obstacle() is { } obstacle)
+        if (ValidationError() is { } obstacle)
             return Fail(obstacle);
         var stop = VolumeHolds.Stop(state, _draft, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
         if (stop.Waiting is { } limit)
@@ -142,7 +142,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     {
         if (move.Phase != VolumeMovePhase.Waiting)
             return new([Update(WithPhase(VolumeMovePhase.Waiting, reason))]);
-        if (InPhase > WaitLimit)
+        if (TimeInPhase > WaitLimit)
             return Fail($"it waited {WaitLimit.TotalMinutes:0} minutes because {reason}");
         if (move.Message != reason)
             return new([Update(move with { Message = reason })]);
@@ -159,27 +159,27 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private Node? UnreadyNode() => Array.Find(Nodes, node => !node.IsReady);
 
     /// <summary>Services and nodes may have changed since the move began.</summary>
-    private string? Obstacle()
+    private string? ValidationError()
     {
         var group = new MoveGroup(state, Sources, now);
         return group.Copies.Skip(Sources.Length).FirstOrDefault() is { } added
             ? $"a task now also mounts volume {added.DisplayName}: start the move again"
-            : group.Obstacle() ?? group.RefusalBy(state.Node(move.Target!.Value)!);
+            : group.SourceProblem() ?? group.TargetProblem(state.Node(move.Target!.Value)!);
     }
 
-    private IEnumerable<ServiceTask> Users() => Sources.SelectMany(copy => VolumeHolds.UsersOf(state, copy));
+    private IEnumerable<ServiceTask> MountingTasks() => Sources.SelectMany(copy => VolumeHolds.UsersOf(state, copy));
 
     private MoveDecision AwaitStop()
     {
         if (Sources.All(copy => VolumeHolds.AreUsersStopped(state, copy)))
             return new([Update(WithPhase(VolumeMovePhase.Finishing))], TransferCommand.FinalPass);
-        return AwaitUsers(Users().Where(task => !Suspensions.IsStopped(task)));
+        return FailIfStopIsLate(MountingTasks().Where(task => !Suspensions.IsStopped(task)));
     }
 
-    private MoveDecision AwaitUsers(IEnumerable<ServiceTask> users)
+    private MoveDecision FailIfStopIsLate(IEnumerable<ServiceTask> users)
     {
         var late = users.FirstOrDefault(task =>
-            InPhase > StopLimit + (state.StopGraceOf(task.ServiceId) ?? Defaults.StopGracePeriod));
+            TimeInPhase > StopLimit + (state.StopGraceOf(task.ServiceId) ?? Defaults.StopGracePeriod));
         return late is null ? MoveDecision.Nothing : Fail($"task {state.NameOf(late)} did not stop in time");
     }
 
@@ -188,13 +188,13 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         // An unresponsive node soon becomes ready or down.
         if (UnreadyNode() is not null)
             return MoveDecision.Nothing;
-        if (Obstacle() is { } obstacle)
+        if (ValidationError() is { } obstacle)
             return Fail(obstacle);
         // The node could resume a suspended task on the old copy, so it is evicted. This restarts the stop timeout.
         if (Suspensions.EvictUsers(state, Sources, now) is { IsEmpty: false } evictions)
             return new([Update(WithPhase(VolumeMovePhase.Finishing)), .. evictions]);
-        if (Users().Any())
-            return AwaitUsers(Users());
+        if (MountingTasks().Any())
+            return FailIfStopIsLate(MountingTasks());
         foreach (var (source, target) in Sources.Zip(Targets))
             VolumeSwitch.Complete(_draft, target, [source]);
         return new([Update(WithPhase(VolumeMovePhase.Starting)), .. _draft.Changes]);
@@ -210,7 +210,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
                 copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))))));
         if (late is null)
             return new([Update(WithPhase(VolumeMovePhase.Completed))]);
-        return InPhase < StartLimit
+        return TimeInPhase < StartLimit
             ? MoveDecision.Nothing
             : new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
     }
@@ -219,12 +219,12 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision Interrupt(string reason)
     {
         var isPreparing = move.Phase == VolumeMovePhase.Preparing;
-        if (move.Attempts >= MaxAttempts || move.Stops >= MaxStops || (isPreparing && InPhase > ReconnectLimit))
+        if (move.Attempts >= MaxAttempts || move.Stops >= MaxStops || (isPreparing && TimeInPhase > ReconnectLimit))
             return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
         if (isPreparing && transfer is null && move.Message == reason)
             return MoveDecision.Nothing;
         if (Sources.Any(copy => copy.Hold!.StopsTasks))
-            VolumeHolds.Mark(_draft, Sources, MoveRecords.HoldOf(move));
+            VolumeHolds.Hold(_draft, Sources, MoveRecords.HoldOf(move));
         var next = isPreparing ? move with { Message = reason } : WithPhase(VolumeMovePhase.Preparing, reason);
         return new([Update(next), .. _draft.Changes], TransferCommand.Close);
     }
@@ -265,7 +265,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         // Detaches the record from a finished drain, because a later drain may have the same request.
         if (move.Drain.Length > 0 && !DrainMoves.IsOfCurrentDrain(state, move))
             return new([Update(move with { Drain = "" })]);
-        var isExpired = InPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move);
+        var isExpired = TimeInPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move);
         return isExpired ? new([Change.Delete(move)]) : MoveDecision.Nothing;
     }
 

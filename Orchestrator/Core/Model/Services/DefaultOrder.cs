@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Model;
 public static class DefaultOrder
 {
     public static UpdateOrder Of(ServiceSpec spec) =>
-        spec.HasAutomaticOrder && GatewayOptions.Domains.IsSet(spec) && AllowsTwoTasks(spec)
+        spec.HasAutomaticOrder && GatewayOptions.Domains.IsSet(spec) && AllowsOverlap(spec)
             ? UpdateOrder.StartFirst
             : UpdateOrder.StopFirst;
 
@@ -31,7 +31,7 @@ public static class DefaultOrder
     private static UpdatePolicy WithoutDefault(UpdatePolicy policy, UpdatePolicy? stored) =>
         stored?.Order is null && policy.Order == UpdateOrder.StartFirst ? policy with { Order = null } : policy;
 
-    private static bool AllowsTwoTasks(ServiceSpec spec) =>
+    private static bool AllowsOverlap(ServiceSpec spec) =>
         !WritableMounts.NeedSingleWriter(spec.Template, order: null)
         && !ExclusiveServices.IsOnePerSlot(spec)
         && !IdentityOptions.Ordered.Of(spec)

@@ -48,7 +48,7 @@ public sealed record VolumeIdentity
     };
 
     /// <summary>Managers that were restored from a backup must not overwrite a later identity.</summary>
-    public bool Replaces(VolumeIdentity? stored) =>
+    public bool MayOverwrite(VolumeIdentity? stored) =>
         stored is null || (stored.Generation <= Generation && stored.Signature != Signature);
 }
 

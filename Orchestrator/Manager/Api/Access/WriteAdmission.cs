@@ -20,7 +20,7 @@ internal static class WriteAdmission
     public static ImmutableArray<Change> Admit(
         ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
     {
-        manager.Audit?.Describe(state, changes);
+        manager.Audit?.OnProposal(state, changes);
         changes = ServicePrivileges.Admit(manager, state, changes);
         ImagePolicy.Admit(state, changes);
         AppliedObjectAdmission.Admit(manager.Caller, changes);

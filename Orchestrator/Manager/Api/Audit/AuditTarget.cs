@@ -65,7 +65,7 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
             record(this);
     }
 
-    public void Describe(StateSnapshot state, ImmutableArray<Change> changes)
+    public void OnProposal(StateSnapshot state, ImmutableArray<Change> changes)
     {
         HasProposed = true;
         StartsOperation = changes.Any(change => change is { BasedOn: 0, Value: BackupRun or VolumeMove });

@@ -14,17 +14,17 @@ internal static class BackupCoverage
     {
         var catalog = new BackupCatalog(state);
         List<Volume> withoutPolicy = [], unsaved = [], local = [];
-        var volumes = state.Volumes.Values.Where(copy => copy is { IsActive: true, IsCreated: true });
-        foreach (var copy in volumes.DistinctBy(copy => copy.Name))
+        var volumes = state.Volumes.Values.Where(volume => volume is { IsActive: true, IsCreated: true });
+        foreach (var volume in volumes.DistinctBy(volume => volume.Name))
         {
-            var last = catalog.BackupsOf(copy.Namespace, catalog.BackupNameOf(copy.Namespace, copy.DisplayName))
+            var last = catalog.BackupsOf(volume.Namespace, catalog.BackupNameOf(volume.Namespace, volume.DisplayName))
                 .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
-            if (catalog.PolicyOf(copy.Namespace, copy.DisplayName) is null)
-                withoutPolicy.Add(copy);
+            if (catalog.PolicyOf(volume.Namespace, volume.DisplayName) is null)
+                withoutPolicy.Add(volume);
             else if (last is null)
-                unsaved.Add(copy);
-            else if (last.Settings.Repository.IsFolder && !last.IsOnNetworkStorage && last.NodeId == copy.NodeId)
-                local.Add(copy);
+                unsaved.Add(volume);
+            else if (last.Settings.Repository.IsFolder && !last.IsOnNetworkStorage && last.NodeId == volume.NodeId)
+                local.Add(volume);
         }
         const string Loss = "the data is lost with its node or disk";
         const string Policy = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
@@ -77,7 +77,7 @@ internal static class BackupCoverage
     private static Finding Warn(BackupCatalog catalog, List<Volume> volumes, string what, string why, string flags)
     {
         var names = string.Join(
-            ", ", volumes.Take(MaxNames).Select(copy => Namespaces.Qualify(copy.Namespace, copy.DisplayName)));
+            ", ", volumes.Take(MaxNames).Select(volume => Namespaces.Qualify(volume.Namespace, volume.DisplayName)));
         var (ns, first) = (volumes[0].Namespace, volumes[0].DisplayName);
         var more = volumes.Count > MaxNames ? $" and {volumes.Count - MaxNames} more" : "";
         return new(Severity.Warn, BackupProblems.Check,

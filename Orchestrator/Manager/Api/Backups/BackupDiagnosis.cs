@@ -66,7 +66,7 @@ internal static class BackupDiagnosis
 
         async Task<string?> CheckAsync(Node node)
         {
-            if (RunTransitions.ProblemOf(node, node.Description.Hostname) is { } problem)
+            if (RunTransitions.NodeProblemOf(node, node.Description.Hostname) is { } problem)
                 return problem;
             using var timeout = new CancellationTokenSource(CheckTimeout, manager.Time);
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);

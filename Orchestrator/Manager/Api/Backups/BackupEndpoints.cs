@@ -163,7 +163,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var writes = new BackupWrites(manager, state, name);
         var (ns, repository) = query.Repository is null
             ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
-            : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
+            : (manager.Namespace, writes.Authorize(BackupRequests.Repository(query.Repository)));
         if (name.Length > 0)
             BackupRequests.VolumeName(ns, name);
         var node = query.Node is { Length: > 0 } given

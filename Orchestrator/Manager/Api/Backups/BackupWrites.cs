@@ -38,7 +38,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         + "--repository and --password-secret");
 
     /// <summary>Authorizes a repository that the caller supplies, and checks that its secrets exist.</summary>
-    public BackupRepository Admit(BackupRepository repository)
+    public BackupRepository Authorize(BackupRepository repository)
     {
         if (repository.IsFolder)
             manager.Require(new(Verb.Use, HostNeeds.Mount), "a repository in a folder is accessed as root on the node");
@@ -55,10 +55,10 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var settings = BackupRequests.Settings(WithKeptSettings(dto), name);
         if (settings is { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false })
             ClusterFormat.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
-        var stack = dto.Stack is { Length: > 0 } declared ? AdmitStack(declared) : old?.Stack ?? "";
+        var stack = dto.Stack is { Length: > 0 } declared ? ValidateStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
-        Admit(settings.Repository);
+        Authorize(settings.Repository);
         if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPolicies)
             throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
         if (old is not null && old.Namespace != _ns)
@@ -70,7 +70,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             Volume = name,
             Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
             Namespace = _ns,
-            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : AdmitCommands(dto, settings) },
+            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : CommandAccessOf(dto, settings) },
             Stack = stack,
             IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack),
             Schedule = cron,
@@ -142,7 +142,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     /// <summary>A command runs only in tasks whose host access and service account its author may use.</summary>
     /// <returns>the access that the dump command's author and the restore command's author have in common</returns>
-    private ImmutableArray<string> AdmitCommands(BackupPolicyDto dto, BackupSettings settings)
+    private ImmutableArray<string> CommandAccessOf(BackupPolicyDto dto, BackupSettings settings)
     {
         // An unchanged command is authorized too, because the caller decides where its output goes.
         var access = CommandAuthorization.Authorize(manager, state, name);
@@ -154,7 +154,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return storedAccess.Contains(BackupSettings.AnyAccess) ? access : [.. storedAccess.Intersect(access)];
     }
 
-    private string AdmitStack(string stack)
+    private string ValidateStack(string stack)
     {
         ClusterFormat.Require(manager, Formats.DataSafety, "backup policies in stacks and claims");
         TextChecks.NoControls("the stack", stack);

@@ -41,7 +41,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             {
                 Repository = dto.Repository is null
                     ? writes.Policy.Settings.Repository
-                    : writes.Admit(BackupRequests.Repository(dto.Repository)),
+                    : writes.Authorize(BackupRequests.Repository(dto.Repository)),
                 Command = command,
                 CommandAccess = command.IsEmpty ? []
                     : CommandAuthorization.Authorize(manager, state, sourceTask is null ? name : source),

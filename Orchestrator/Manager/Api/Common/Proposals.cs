@@ -14,7 +14,7 @@ internal static class Proposals
     public const int Attempts = 20;
 
     /// <summary>For an object that many writes update: a follower loses every race while the leader writes.</summary>
-    private const int AttemptsOnSharedRow = 1000;
+    private const int ContendedAttempts = 1000;
 
     public static Task<Applied> ProposeAsync(
         this ManagerContext manager, ReadOnlySpan<Change> changes, CancellationToken ct)
@@ -44,7 +44,7 @@ internal static class Proposals
         // Each round either commits, or yields the specs that admission plugins must review first.
         for (var round = 0; round < Attempts; round++)
         {
-            var pending = await RetryUnderLockAsync(manager, DecideAndCompare, reviews, attempts, ct);
+            var pending = await RetryUnderLockAsync(manager, DecideAndCheckReferences, reviews, attempts, ct);
             if (pending.IsEmpty)
                 return [.. reviews.Warnings, .. CutoffWarnings.Of(manager.Caller, brokenReferences)];
             // Outside the namespace's lock, so that a slow plugin delays no other write.
@@ -52,7 +52,7 @@ internal static class Proposals
         }
         throw ApiException.Unavailable("the service keeps being modified during its review: try again");
 
-        IEnumerable<Change> DecideAndCompare(StateSnapshot state)
+        IEnumerable<Change> DecideAndCheckReferences(StateSnapshot state)
         {
             ImmutableArray<Change> changes = [.. decide(state)];
             brokenReferences = BrokenReferences.Of(state, changes);
@@ -72,7 +72,7 @@ internal static class Proposals
         await quotaLock.WaitAsync(ct);
         try
         {
-            return await RetryAsync(manager, decide, reviews, Math.Max(attempts, AttemptsOnSharedRow), ct);
+            return await RetryAsync(manager, decide, reviews, Math.Max(attempts, ContendedAttempts), ct);
         }
         finally
         {
@@ -101,7 +101,7 @@ internal static class Proposals
             subject = applied.Refusal?.Subject ?? "";
             // Services that gain host access, or share another's network or volumes, also write this contended object.
             if (changes.Any(change => change.Value is AccessSettings))
-                attempts = Math.Max(attempts, AttemptsOnSharedRow);
+                attempts = Math.Max(attempts, ContendedAttempts);
         }
         throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
     }

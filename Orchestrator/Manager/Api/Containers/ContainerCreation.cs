@@ -88,7 +88,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     {
         var planner = new ContainerPlanner(
             request, surveys.Found.ToDictionary(survey => survey.Engine.Node!.Id, survey => survey.Value),
-            surveys.Missing.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
+            surveys.Unreachable.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
             context.Node.Status.NodeId);
         var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
         NodeId node = default;

@@ -74,7 +74,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
     {
         var (view, engine, _) = container;
         var found = await engine.GetAsync(target, http.RequestAborted, http.Version());
-        SecretRedaction.OfInspected(found);
+        SecretRedaction.RedactInspected(found);
         await NetworkIds.ToClientAsync(view, engine, [found], http.RequestAborted);
         if (view.IsCluster)
         {
@@ -140,7 +140,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         var engine = await ExecAsync(http);
         var exec = await engine.GetAsync(http.Target(), http.RequestAborted, http.Version());
         if (exec.Field("ProcessConfig").Field("arguments") is JsonArray { Count: > 0 })
-            SecretRedaction.OfExec(exec, await FindInspectedAsync(http, engine, exec.Text("ContainerID")));
+            SecretRedaction.RedactExec(exec, await FindInspectedAsync(http, engine, exec.Text("ContainerID")));
         await JsonTree.RespondAsync(http, exec);
     }
 

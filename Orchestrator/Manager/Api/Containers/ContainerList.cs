@@ -79,7 +79,7 @@ internal static class ContainerList
         foreach (var container in containers.Where(item => item.Field("Labels").Text(LabelNames.TaskId).Length == 0))
             foreach (var name in container.Texts("Names"))
                 ContainerLocator.RecordName(view, engine, name.TrimStart('/'), exists: true);
-        Array.ForEach(containers, SecretRedaction.OfListed);
+        Array.ForEach(containers, SecretRedaction.RedactListed);
         await NetworkIds.ToClientAsync(view, engine, containers, http.RequestAborted);
         return containers;
     }

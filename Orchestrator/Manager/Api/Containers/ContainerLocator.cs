@@ -21,33 +21,33 @@ internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, stri
 /// </summary>
 internal static class ContainerLocator
 {
-    private const int ShortId = 12;
+    private const int ShortIdLength = 12;
 
     /// <param name="text">a name, id or id prefix, optionally after <c>NODE/</c>; or a <c>--link</c> name</param>
     public static async Task<LocatedContainer> FindAsync(EngineView view, string text, CancellationToken ct)
     {
-        var missing = $"No such container: {text}";
+        var notFound = $"No such container: {text}";
         text = text.TrimStart('/');
         if (!view.IsCluster)
-            return view.Engines is [var local] ? new(view, local, text) : throw ApiException.Missing(missing);
+            return view.Engines is [var local] ? new(view, local, text) : throw ApiException.Missing(notFound);
         if (text.Split('/', 2) is not [var prefix, var name])
-            return await SearchAsync(view, text, missing, ct);
+            return await SearchAsync(view, text, notFound, ct);
         return view.Find(prefix) is { } engine
             ? new(view, engine, name)
-            : await SearchAsync(view, prefix, missing, ct) with { Id = text };
+            : await SearchAsync(view, prefix, notFound, ct) with { Id = text };
     }
 
     public static async Task<NodeEngine> FindExecAsync(EngineView view, HttpContext http)
     {
         var (id, ct) = (http.RouteText("id"), http.RequestAborted);
-        var missing = $"No such exec instance: {id}";
+        var notFound = $"No such exec instance: {id}";
         if (!view.IsCluster)
-            return view.Engines is [var local] ? local : throw ApiException.Missing(missing);
+            return view.Engines is [var local] ? local : throw ApiException.Missing(notFound);
         if (view.Of(view.Clients.CachedNode(id)) is { } known)
             return known;
         var results = await view.SearchAsync(
             engine => engine.FindAsync($"/exec/{Uri.EscapeDataString(id)}/json", ct), ct);
-        return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(missing);
+        return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(notFound);
     }
 
     /// <summary>Remembers, for when the node is unreachable, whether it has a namesake that the state lacks.</summary>
@@ -58,24 +58,24 @@ internal static class ContainerLocator
     }
 
     private static async Task<LocatedContainer> SearchAsync(
-        EngineView view, string text, string missing, CancellationToken ct)
+        EngineView view, string text, string notFound, CancellationToken ct)
     {
-        if (view.Of(view.Clients.CachedNode(text) ?? NodeOf(view.Manager!.Store.Current, text)) is { } known)
+        if (view.Of(view.Clients.CachedNode(text) ?? NodeInState(view.Manager!.Store.Current, text)) is { } known)
             return new(view, known, text);
         var results = await view.SearchAsync(engine => InspectAsync(view, engine, text, ct), ct);
         // If the state has this name on an unreachable node, do not fall back to a container on another node.
         if (view.Manager!.Store.Current.Named(StoredKinds.Standalones, text) is { ContainerId.Length: > 0 } record
             && record.Name == text && view.Of(record.NodeId) is { } recorded
-            && results.Missing.Any(result => result.Engine == recorded))
+            && results.Unreachable.Any(result => result.Engine == recorded))
             return new(view, recorded, text);
         // A name takes precedence over the prefix of an id, as on one engine.
         if (results.Found.Where(found => found.Value.Text("Name") == $"/{text}").ToImmutableArray()
             is { IsEmpty: false } named)
             results = results with { Found = named };
-        else if (text.Length < ShortId && !results.Missing.IsEmpty)
-            throw results.NotFound(missing); // "db" may be a name on the unreachable node
+        else if (text.Length < ShortIdLength && !results.Unreachable.IsEmpty)
+            throw results.NotFound(notFound); // "db" may be a name on the unreachable node
         results.RequireUnique("container", text);
-        var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(missing);
+        var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(notFound);
         if (container.Text("Name") == $"/{text}")
             RequireUnambiguousName(view, results, text);
         view.Clients.CacheNode(container.Text("Id"), holder);
@@ -97,18 +97,18 @@ internal static class ContainerLocator
     private static void RequireUnambiguousName(EngineView view, EngineResults<JsonNode> results, string name)
     {
         var needsEvidence = view.IsWrite && view.Manager!.Store.Current.Named(StoredKinds.Standalones, name) is null;
-        foreach (var (engine, _) in results.Missing)
+        foreach (var (engine, _) in results.Unreachable)
             if (engine.ContainerNames.Existed(name) ?? (needsEvidence && engine.Node is { IsDown: true }))
                 throw ApiException.Conflict($"node {engine.Name} is unreachable, and may also have a container {name}: "
                     + $"for the reachable one, use {results.Found[0].Engine.Name}/{name}");
     }
 
-    private static NodeId? NodeOf(StateSnapshot state, string text)
+    private static NodeId? NodeInState(StateSnapshot state, string text)
     {
         // The name of a task's container ends with the task's id.
         if (state.Task(new TaskId(text[(text.LastIndexOf('.') + 1)..])) is { } owner && text.Contains('.'))
             return owner.NodeId;
-        if (text.Length < ShortId || !text.All(char.IsAsciiHexDigitLower))
+        if (text.Length < ShortIdLength || !text.All(char.IsAsciiHexDigitLower))
             return null;
         return state.Standalones.Values.FirstOrDefault(container => Matches(container.ContainerId))?.NodeId
             ?? state.Tasks.Values.FirstOrDefault(task => Matches(task.Status.Container?.ContainerId))?.NodeId;

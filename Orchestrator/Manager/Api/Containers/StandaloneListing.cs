@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Containers;
 /// <summary>Lists an engine's standalone (<c>docker run</c>) containers for <see cref="StandaloneSync"/>.</summary>
 internal static class StandaloneListing
 {
-    private static readonly string Target =
+    private static readonly string ListPath =
         "/containers/json?all=1&filters=" + Uri.EscapeDataString($"{{\"label\":[\"{LabelNames.StandaloneId}\"]}}");
 
     /// <returns>null unless this node is the leader and the cluster has such containers</returns>
@@ -53,7 +53,7 @@ internal static class StandaloneListing
         try
         {
             await engine.PingAsync(StandaloneSync.Interval, ct);
-            return Read((await engine.GetAsync(Target, ct)).Items());
+            return Read((await engine.GetAsync(ListPath, ct)).Items());
         }
         catch (ApiException)
         {

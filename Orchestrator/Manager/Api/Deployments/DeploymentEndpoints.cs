@@ -20,7 +20,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(5);
 
     private delegate Task<DeploymentPlanDto> Handler(
-        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> newCalls, CancellationToken ct);
+        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> createCalls, CancellationToken ct);
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -55,16 +55,16 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     }
 
     private static async Task<DeploymentPlanDto> PlanAsync(
-        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> newCalls, CancellationToken ct)
+        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> createCalls, CancellationToken ct)
     {
-        var (calls, scratch) = (newCalls(), new ScratchCluster(manager));
-        RequireBasis(deployment, calls, scratch);
+        var (calls, scratch) = (createCalls(), new ScratchCluster(manager));
+        RequireUpToDate(deployment, calls, scratch);
         var search = new WriteOrder(scratch, [.. calls.Select(call => call.ToWrite(ct))]);
         return PlanOf(manager, calls, scratch, search, await search.FindAsync(ct));
     }
 
     private static async Task<DeploymentPlanDto> SubmitAsync(
-        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> newCalls, CancellationToken ct)
+        ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> createCalls, CancellationToken ct)
     {
         if (deployment.Stack is not { Length: > 0 } stack)
             throw ApiException.Bad("Stack: the name of the stack is required");
@@ -72,9 +72,9 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         var revision = new StackRevision { Stack = stack, BuiltImages = [.. deployment.BuiltImages ?? []] };
         for (var attempt = 0; attempt < Proposals.Attempts; attempt++)
         {
-            var calls = newCalls();
+            var calls = createCalls();
             var commit = new DeploymentCommit(manager, stack, NamespacesOf(calls));
-            RequireBasis(deployment, calls, commit.Scratch);
+            RequireUpToDate(deployment, calls, commit.Scratch);
             var writes = calls.ConvertAll(call => call.ToWrite(ct));
             var search = new WriteOrder(commit.Scratch, writes) { ReleasesRoutes = true };
             var order = await search.FindAsync(ct);
@@ -103,7 +103,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
 
     /// <summary>Optimistic concurrency: fails if the stack, or a service that the client left out as unchanged, was
     /// written after Basis, the state index at which the client read it.</summary>
-    private static void RequireBasis(DeploymentDto deployment, List<DryRunRequest> calls, ScratchCluster scratch)
+    private static void RequireUpToDate(DeploymentDto deployment, List<DryRunRequest> calls, ScratchCluster scratch)
     {
         if (deployment is { Stack: { } stack, Basis: { } basis } && NamespacesOf(calls)
             .SelectMany(ns => new StackRevisions(scratch.Start.In(ns), stack).All)

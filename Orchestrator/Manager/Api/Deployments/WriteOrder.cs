@@ -28,13 +28,13 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     public async Task<IReadOnlyList<int>?> FindAsync(CancellationToken ct)
     {
         var removals = InPhase(DeploymentPhases.Prune);
-        var blocked = await RunAllAsync(InPhase(DeploymentPhases.Change), ct);
+        var blocked = await TryAllAsync(InPhase(DeploymentPhases.Change), ct);
         while (blocked.Count > 0 && ReleasesRoutes && ReleaseRoutes(blocked, removals))
-            blocked = await RunAllAsync(blocked, ct);
+            blocked = await TryAllAsync(blocked, ct);
         if (blocked.Count > 0 && (removals.Count == 0 || !await UnblockAsync(blocked, removals, ct)))
             return null;
         var (undo, pruningStart) = (scratch.Checkpoint(), _order.Count);
-        var refused = await RunAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
+        var refused = await TryAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
         _undoPruning = () =>
         {
             undo();
@@ -62,7 +62,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
 
     /// <summary>Retries while there is progress: a later write may release a port, a domain or quota.</summary>
     /// <returns>the writes that remain</returns>
-    private async Task<List<int>> RunAllAsync(List<int> pending, CancellationToken ct)
+    private async Task<List<int>> TryAllAsync(List<int> pending, CancellationToken ct)
     {
         while (true)
         {
@@ -81,9 +81,9 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     {
         // Trial: with everything pruned, the remaining refusals are final, and the order of the changes is known.
         var undo = Checkpoint();
-        var refused = await RunAllAsync(removals, ct);
+        var refused = await TryAllAsync(removals, ct);
         var start = _order.Count;
-        if ((await RunAllAsync(blocked, ct)).Count > 0 || refused.Count > 0)
+        if ((await TryAllAsync(blocked, ct)).Count > 0 || refused.Count > 0)
             return false;
         var order = _order[start..];
         undo();
@@ -91,7 +91,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         foreach (var index in order)
             while (!await TryAsync(index, ct))
             {
-                if (await FindNeededAsync(index, removals, ct) is not { } needed || !await TryAsync(needed, ct))
+                if (await FindRemovalAsync(index, removals, ct) is not { } needed || !await TryAsync(needed, ct))
                     return false;
                 removals.Remove(needed);
             }
@@ -99,7 +99,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     }
 
     /// <summary>Prunes until the write is accepted, which shows that it needs the last removal. Undoes both.</summary>
-    private async Task<int?> FindNeededAsync(int index, List<int> removals, CancellationToken ct)
+    private async Task<int?> FindRemovalAsync(int index, List<int> removals, CancellationToken ct)
     {
         var undo = Checkpoint();
         var owners = _refusals[index].ConflictsWith ?? [];

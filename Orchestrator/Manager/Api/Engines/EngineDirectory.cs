@@ -9,11 +9,11 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <summary>Holds the clients of all Docker engines that this daemon can reach. They connect on first use.</summary>
 internal sealed class EngineDirectory(ApiContext context) : IDisposable
 {
-    private const int MaxLocations = 10_000;
+    private const int MaxCachedNodes = 10_000;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<NodeId, NodeEngine> _remote = [];
-    private readonly ConcurrentDictionary<string, NodeId> _locations = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, NodeId> _cachedNodes = new(StringComparer.Ordinal);
     private NodeEngine? _local;
 
     /// <summary>Null on a host without Docker.</summary>
@@ -62,13 +62,13 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
     /// <summary>Caches the node of a container or an exec. A full id never moves to another node.</summary>
     public void CacheNode(string id, NodeEngine engine)
     {
-        if (_locations.Count >= MaxLocations)
-            _locations.Clear();
+        if (_cachedNodes.Count >= MaxCachedNodes)
+            _cachedNodes.Clear();
         if (engine.Node is { } node)
-            _locations[id] = node.Id;
+            _cachedNodes[id] = node.Id;
     }
 
-    public NodeId? CachedNode(string id) => _locations.TryGetValue(id, out var node) ? node : null;
+    public NodeId? CachedNode(string id) => _cachedNodes.TryGetValue(id, out var node) ? node : null;
 
     public void Dispose()
     {

@@ -73,7 +73,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     {
         try
         {
-            var path = TargetOf(cursor);
+            var path = RequestPathOf(cursor);
             using var request = await engine.CreateRequestAsync(HttpMethod.Get, path, http.Version(), ct);
             using var response = await engine.SendAsync(request, ct);
             await NodeEngine.RequireSuccessAsync(response, ct);
@@ -99,7 +99,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     }
 
     /// <summary>After a reconnection, resumes after the last event.</summary>
-    private string TargetOf(Cursor cursor)
+    private string RequestPathOf(Cursor cursor)
     {
         if (cursor.Nanoseconds == 0)
             return http.Target();
@@ -112,7 +112,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     {
         if (message.Field("Actor") is not JsonObject actor)
             return;
-        SecretRedaction.OfEvent(message);
+        SecretRedaction.RedactEvent(message);
         if (message.Text("Type") == "network")
             actor["ID"] = await NetworkIds.ToClientAsync(view, engine, actor.Text("ID"), ct);
         if (view.IsCluster && actor.Field("Attributes") is JsonObject attributes)

@@ -13,26 +13,26 @@ namespace Orchestrator.Manager.Api.Engines;
 /// </summary>
 internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 {
-    private static readonly string Pins = "/containers/json?all=1&filters="
+    private static readonly string ListPinsPath = "/containers/json?all=1&filters="
         + Uri.EscapeDataString($"{{\"label\":[\"{LabelNames.Inert}={InertPurposes.ImagePin}\"]}}");
 
     public bool IsInCluster => context.Node.Status is { Role: not LocalNodeRole.Inactive } or { IsLocked: true };
 
     /// <returns>by name, why a volume must not be deleted</returns>
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
-        IEnumerable<string> names, CancellationToken ct) => (await ReadAsync(RemovalOf(names), ct)).KeptVolumes;
+        IEnumerable<string> names, CancellationToken ct) => (await QueryUseAsync(RemovalOf(names), ct)).KeptVolumes;
 
     public async Task<UsedImageIndex> KeptImagesAsync(CancellationToken ct) =>
-        new((await ReadAsync(new() { RemovesImages = true }, ct)).Images);
+        new((await QueryUseAsync(new() { RemovesImages = true }, ct)).Images);
 
     /// <summary>Maps each volume name to the engine volume with its current data, or to why it is unusable.</summary>
     public async Task<ImmutableArray<ResolvedVolume>> ResolveAsync(IEnumerable<string> names, CancellationToken ct) =>
-        (await ReadAsync(new() { MountedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
+        (await QueryUseAsync(new() { MountedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
         .Mounts;
 
     public async Task RequireUnusedVolumeAsync(string name, bool force, CancellationToken ct)
     {
-        var use = await ReadAsync(RemovalOf([name]) with { IsForced = force }, ct);
+        var use = await QueryUseAsync(RemovalOf([name]) with { IsForced = force }, ct);
         if (use.KeptVolumes.TryGetValue(name, out var refusal))
             throw ApiException.Conflict(refusal, ErrorCodes.InUse);
     }
@@ -54,7 +54,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         var unused = images.Where(image => kept.UseOf(image) is null).Select(image => image.Text("Id")).ToHashSet();
         if (unused.Count == 0)
             return;
-        var pins = await engine.GetAsync(Pins, ct);
+        var pins = await engine.GetAsync(ListPinsPath, ct);
         foreach (var pin in pins.Items().Where(pin => unused.Contains(pin.Text("ImageID"))))
         {
             try
@@ -71,7 +71,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     private static EngineUseRequest RemovalOf(IEnumerable<string> volumes) =>
         new() { RemovedVolumes = [.. volumes.Where(name => !VolumeInventory.IsAnonymous(name))] };
 
-    private async Task<EngineUse> ReadAsync(EngineUseRequest request, CancellationToken ct)
+    private async Task<EngineUse> QueryUseAsync(EngineUseRequest request, CancellationToken ct)
     {
         if (!IsInCluster || request is { Removes: false, MountedVolumes.IsEmpty: true })
             return new EngineUse();

@@ -38,7 +38,7 @@ internal sealed class EngineHostEndpoints(ApiContext context)
         await NodeEngine.RequireSuccessAsync(response, ct);
         var usage = JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(ct)) ?? new JsonObject();
         foreach (var container in usage.Field("Containers").Items())
-            SecretRedaction.OfListed(container);
+            SecretRedaction.RedactListed(container);
         await JsonTree.RespondAsync(http, usage);
     }
 }

@@ -99,20 +99,20 @@ internal sealed record EngineView(
         engine.Node is { } node && (node.Id.Value == name || node.Description.Hostname == name);
 }
 
-/// <param name="Missing">engines that did not respond, each with a message that names its node</param>
+/// <param name="Unreachable">engines that did not respond, each with a message that names its node</param>
 internal sealed record EngineResults<T>(
-    ImmutableArray<(NodeEngine Engine, T Value)> Found, ImmutableArray<(NodeEngine Engine, string Error)> Missing)
+    ImmutableArray<(NodeEngine Engine, T Value)> Found, ImmutableArray<(NodeEngine Engine, string Error)> Unreachable)
 {
     public void AddUnreachableHeader(HttpContext http)
     {
-        if (!Missing.IsEmpty)
+        if (!Unreachable.IsEmpty)
             http.Response.Headers["X-Swarmnet-Unreachable-Nodes"] =
-                string.Join(',', Missing.Select(missing => Uri.EscapeDataString(missing.Engine.Name)));
+                string.Join(',', Unreachable.Select(missing => Uri.EscapeDataString(missing.Engine.Name)));
     }
 
     /// <param name="message">Docker's error text, which clients match</param>
     public ApiException NotFound(string message) => ApiException.Missing(
-        Missing.IsEmpty ? message : $"{message} ({string.Join("; ", Missing.Select(missing => missing.Error))})");
+        Unreachable.IsEmpty ? message : $"{message} ({string.Join("; ", Unreachable.Select(missing => missing.Error))})");
 
     /// <param name="kind">in the singular</param>
     public void RequireUnique(string kind, string name)

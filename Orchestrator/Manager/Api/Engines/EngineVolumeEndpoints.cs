@@ -184,7 +184,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, text);
         results.RequireUnique("volume", text);
-        foreach (var (other, error) in results.Missing)
+        foreach (var (other, error) in results.Unreachable)
             if (other.Node!.Description.Volumes?.Find(text) is not null)
                 throw ApiException.Conflict($"{other.Name} has a volume {text}, so name it as NODE/{text}; {error}");
         if (results.Found is [var (engine, volume)])
@@ -201,7 +201,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         if (view.IsCluster && Unplaced(view, text) is not null)
             await view.Manager.CommitAsync(
                 _ => Unplaced(view, text) is { } stored ? [Change.Delete(stored)] : [], http.RequestAborted);
-        else if (!http.Flag("force") || !results.Missing.IsEmpty)
+        else if (!http.Flag("force") || !results.Unreachable.IsEmpty)
             throw results.NotFound($"No such volume: {text}");
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }

@@ -57,10 +57,10 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
             throw ApiException.Bad("named volumes are pruned only on selected nodes: add --filter node=NAME");
         var reached = await view.FilterByNode(nodes)
             .CallAllAsync(Task.FromResult, NodeEngine.PingTimeout, http.RequestAborted);
-        if (reached.Missing is [var first, ..] && (nodes.Count > 0 || reached.Found.IsEmpty))
+        if (reached.Unreachable is [var first, ..] && (nodes.Count > 0 || reached.Found.IsEmpty))
             throw ApiException.Unavailable(first.Error, ErrorCodes.EngineUnreachable);
         reached.AddUnreachableHeader(http);
-        return ([.. reached.Found.Select(one => one.Engine)], [.. reached.Missing.Select(one => one.Engine)]);
+        return ([.. reached.Found.Select(one => one.Engine)], [.. reached.Unreachable.Select(one => one.Engine)]);
     }
 
     private async Task<JsonNode> PruneAsync(NodeEngine engine)

@@ -10,7 +10,7 @@ internal static class SecretRedaction
     /// <summary>Whether an inspected container has secrets among its settings.</summary>
     public static bool Applies(JsonNode? container) => LabelOf(container).Length > 0;
 
-    public static void OfInspected(JsonNode container)
+    public static void RedactInspected(JsonNode container)
     {
         if (!Applies(container))
             return;
@@ -30,21 +30,21 @@ internal static class SecretRedaction
     }
 
     /// <summary>A container in a list, which has its command line as one string.</summary>
-    public static void OfListed(JsonNode container)
+    public static void RedactListed(JsonNode container)
     {
         if (container.Field("Labels").Text(HiddenValues.Label) is { Length: > 0 } label
             && HasArguments(HiddenValues.Parse(label)))
             container.AsObject().Set("Command", $"{container.Text("Command").Split(' ')[0]} {Hidden}");
     }
 
-    public static void OfExec(JsonNode exec, JsonNode? container)
+    public static void RedactExec(JsonNode exec, JsonNode? container)
     {
         if (container is null || HiddenValues.Parse(LabelOf(container)).InProbes)
             Replace(exec.Field("ProcessConfig").Field("arguments"), (_, _) => Hidden);
     }
 
     /// <summary>The action of an exec's event ends with its command line. The attributes include the labels.</summary>
-    public static void OfEvent(JsonNode engineEvent)
+    public static void RedactEvent(JsonNode engineEvent)
     {
         if (engineEvent.Field("Actor").Field("Attributes").Text(HiddenValues.Label) is not { Length: > 0 } label
             || !HiddenValues.Parse(label).InProbes)

@@ -32,16 +32,16 @@ internal sealed class WatchEndpoint(ApiContext context)
         http.Response.Headers.CacheControl = "no-store";
         await Respond.BeginAsync(http, "text/event-stream");
         using var timer = new PeriodicTimer(Interval, manager.Time);
-        var (state, group) = (manager.State, manager.Group.Status);
+        var (state, raft) = (manager.State, manager.Group.Status);
         await SendAsync(
-            http, WatchMapper.Snapshot(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
+            http, WatchMapper.Snapshot(state, Mapper(state, raft), manager.Time.GetUtcNow()), manager.Time);
         var idleTicks = 0;
         while (await timer.WaitForNextTickAsync(ct))
         {
             var change = manager.Store.ChangeSince(state.Index);
-            var next = manager.Group.Status;
-            var groupChanged = !next.IsSameAs(group); // the managers' Raft status is not part of the stored state
-            if (change is null && !groupChanged)
+            var nextRaft = manager.Group.Status;
+            var raftChanged = !nextRaft.IsSameAs(raft); // the managers' Raft status is not part of the stored state
+            if (change is null && !raftChanged)
             {
                 if (++idleTicks % KeepAliveTicks == 0)
                     await WriteAsync(http, ": \n\n"u8.ToArray(), manager.Time);
@@ -51,19 +51,19 @@ internal sealed class WatchEndpoint(ApiContext context)
             IReadOnlyCollection<ChangedKey> keys = change is null ? [] :
             [
                 .. (change.Keys ?? StateDifference.Between(state.Unscoped, latest.Unscoped))
-                    .Where(key => Has(state, key) || Has(latest, key)),
+                    .Where(key => IsVisibleIn(state, key) || IsVisibleIn(latest, key)),
             ];
             await SendAsync(http, WatchMapper.Between(
-                state, latest, keys, Mapper(latest, next), groupChanged, manager.Time.GetUtcNow()), manager.Time);
-            (state, group, idleTicks) = (latest, next, 0);
+                state, latest, keys, Mapper(latest, nextRaft), raftChanged, manager.Time.GetUtcNow()), manager.Time);
+            (state, raft, idleTicks) = (latest, nextRaft, 0);
         }
     }
 
-    private static bool Has(StateSnapshot state, ChangedKey key) =>
+    private static bool IsVisibleIn(StateSnapshot state, ChangedKey key) =>
         StoredKinds.Of(key.Table).Find(state, key.Key) is not null;
 
-    private NodeMapper Mapper(StateSnapshot state, GroupStatus group) =>
-        new(context.TlsInfo.Write(state.Cluster), group);
+    private NodeMapper Mapper(StateSnapshot state, GroupStatus raft) =>
+        new(context.TlsInfo.Write(state.Cluster), raft);
 
     private static async Task SendAsync(HttpContext http, WatchDto message, TimeProvider time)
     {

@@ -26,10 +26,10 @@ internal static class RouteMapper
         var health = new RouteHealth(state, service, now);
         return routes.Select(route =>
         {
-            var nodes = gateway.Of(service, route);
-            var problem = new[] { nodes, health.OfBackend(route), health.OfCertificate(route) }
-                .FirstOrDefault(found => found is { IsServed: false }) ?? nodes;
-            string[] omitted = nodes is not null && nodes != problem ? [nodes.Message] : [];
+            var ofGateway = gateway.Of(service, route);
+            var problem = new[] { ofGateway, health.OfBackend(route), health.OfCertificate(route) }
+                .FirstOrDefault(found => found is { IsServed: false }) ?? ofGateway;
+            string[] extraWarnings = ofGateway is not null && ofGateway != problem ? [ofGateway.Message] : [];
             return new RouteDto
             {
                 Host = route.Host,
@@ -50,7 +50,7 @@ internal static class RouteMapper
                 Status = problem?.Status
                     ?? (route.RedirectTo.Length == 0 && state.IsIdle(service) ? RouteDto.Idle : RouteDto.Ready),
                 Message = problem?.Message,
-                Warnings = warnings is null ? null : [.. omitted, .. warnings[route.Host]],
+                Warnings = warnings is null ? null : [.. extraWarnings, .. warnings[route.Host]],
             };
         });
     }

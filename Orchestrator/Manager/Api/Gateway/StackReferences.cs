@@ -23,11 +23,11 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
         var state = manager.State;
         var old = stored?.Labels ?? spec.Labels.Clear();
         var labels = GatewayOptions.RenameSecrets(
-            spec.Labels, name => Choose(stack, "secret", name, state.SecretNamed, GatewayOptions.SecretsOf(old)));
+            spec.Labels, name => ResolveName(stack, "secret", name, state.SecretNamed, GatewayOptions.SecretsOf(old)));
         labels = GatewayOptions.RenameConfigs(
-            labels, name => Choose(stack, "config", name, state.ConfigNamed, GatewayOptions.ConfigsOf(old)));
-        var servers = GatewayOptions.AuthAddressesOf(old).Select(address => address.Name).ToList();
-        labels = GatewayOptions.RenameServices(labels, name => ChooseService(stack, name, servers));
+            labels, name => ResolveName(stack, "config", name, state.ConfigNamed, GatewayOptions.ConfigsOf(old)));
+        var authServices = GatewayOptions.AuthAddressesOf(old).Select(address => address.Name).ToList();
+        labels = GatewayOptions.RenameServices(labels, name => ResolveService(stack, name, authServices));
         return spec with { Labels = labels };
     }
 
@@ -35,13 +35,13 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
     /// Docker's client creates services in random order, so STACK_NAME may not exist yet. The stored spec then decides.
     /// Failing that, the prefix is added unless NAME exists.
     /// </summary>
-    private string ChooseService(string stack, string name, List<string> storedNames)
+    private string ResolveService(string stack, string name, List<string> storedNames)
     {
         if (SendsFullNames || name.StartsWith($"{stack}_", StringComparison.Ordinal))
             return name;
         var (state, prefixed) = (manager.State, $"{stack}_{name}");
         if (state.ServiceNamed(prefixed) is not null)
-            return Choose(stack, "service", name, state.ServiceNamed, storedNames);
+            return ResolveName(stack, "service", name, state.ServiceNamed, storedNames);
         if (storedNames.Contains(name))
             return name;
         if (storedNames.Contains(prefixed) || state.ServiceNamed(name) is null)
@@ -50,7 +50,7 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
         return name;
     }
 
-    private string Choose(
+    private string ResolveName(
         string stack, string kind, string name, Func<string, IStoreObject?> find, IEnumerable<string> storedNames)
     {
         var prefixed = $"{stack}_{name}";

@@ -71,9 +71,9 @@ internal static class GeneratedTags
             return build.Name;
         if (name.Digest.Length > 0)
             return null; // the digest names the shared image
-        var isCurrent = build.Image.TaggedAt > shared.Image.TaggedAt
+        var prefersPrivate = build.Image.TaggedAt > shared.Image.TaggedAt
             || IsBuildOfOtherNamespace(state, shared.Tag, shared.Name.Digest);
-        return isCurrent ? build.Name : null;
+        return prefersPrivate ? build.Name : null;
     }
 
     /// <summary>This cannot shadow a registry's image: Docker Hub's official names have no underscore.</summary>

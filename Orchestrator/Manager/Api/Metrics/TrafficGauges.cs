@@ -12,28 +12,28 @@ internal sealed class TrafficGauges
     public TrafficGauges(Meter meter, ApiContext context)
     {
         _context = context;
-        Sum("swarmnet_http_requests_total", "Requests by the status that the caller received", totals =>
+        Counter("swarmnet_http_requests_total", "Requests by the status that the caller received", totals =>
             from row in totals.Requests
             from status in Enumerable.Range(1, RequestSums.StatusClasses)
             select new Measurement<long>(
                 row.Value.Statuses.ElementAtOrDefault(status - 1),
                 [.. LabelsOf(row.Key), Label("status", $"{status}xx")]));
-        Sum("swarmnet_http_retries_total", "Attempts that were repeated on another task",
+        Counter("swarmnet_http_retries_total", "Attempts that were repeated on another task",
             totals => totals.Requests.Select(row => new Measurement<long>(row.Value.Retries, LabelsOf(row.Key))));
-        Sum("swarmnet_http_limited_requests_total", "Requests refused by a rate or concurrency limit",
+        Counter("swarmnet_http_limited_requests_total", "Requests refused by a rate or concurrency limit",
             totals => totals.Requests.Select(row => new Measurement<long>(row.Value.Limited, LabelsOf(row.Key))));
-        Sum("swarmnet_http_unrouted_requests_total", "Requests to the gateway that matched no route",
+        Counter("swarmnet_http_unrouted_requests_total", "Requests to the gateway that matched no route",
             totals => [new(totals.Unrouted, Node)]);
-        Add("swarmnet_http_ejected_tasks", "Tasks that this node's circuit breaker has ejected", totals =>
+        Gauge("swarmnet_http_ejected_tasks", "Tasks that this node's circuit breaker has ejected", totals =>
             totals.Ejected.Select(row =>
                 new Measurement<long>(row.Value, [.. StateGauges.LabelsOf(row.Key.Namespace, row.Key.Name), Node])));
-        Add("swarmnet_http_connections", "Open client connections of this node's proxies",
+        Gauge("swarmnet_http_connections", "Open client connections of this node's proxies",
             totals => [new(totals.Connections, Node)]);
 
-        void Add(string name, string help, Func<TrafficTotals, IEnumerable<Measurement<long>>> read) =>
+        void Gauge(string name, string help, Func<TrafficTotals, IEnumerable<Measurement<long>>> read) =>
             meter.CreateObservableGauge(name, () => _last is { } totals ? read(totals) : [], null, help);
 
-        void Sum(string name, string help, Func<TrafficTotals, IEnumerable<Measurement<long>>> read) =>
+        void Counter(string name, string help, Func<TrafficTotals, IEnumerable<Measurement<long>>> read) =>
             meter.CreateObservableCounter(name, () => _last is { } totals ? read(totals) : [], null, help);
     }
 

@@ -96,7 +96,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
         var isLocal = NetworkMapper.IsEngineLocal(network);
         if (isLocal)
-            NetworkPrivileges.RequireEngine(Caller.Of(http));
+            NetworkPrivileges.RequireLocal(Caller.Of(http));
         if (isLocal && context.ManagerFor(http) is { IsDryRun: true })
             throw ApiException.Bad("a deployment cannot create a network of one engine: set Scope to swarm");
         if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
@@ -223,8 +223,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private ILocalNetworks? LocalNetworks(HttpContext http) => MayUseEngine(http) ? context.Node.Networks : null;
 
     private static bool MayUseEngine(HttpContext http) => HttpMethods.IsGet(http.Request.Method)
-        ? NetworkPrivileges.MayReadEngine(Caller.Of(http))
-        : NetworkPrivileges.MayChangeEngine(Caller.Of(http));
+        ? NetworkPrivileges.MayReadLocal(Caller.Of(http))
+        : NetworkPrivileges.MayChangeLocal(Caller.Of(http));
 
     private bool IsInCluster(HttpContext http, string name) =>
         NetworkIds.InCluster(context.ManagerFor(http)?.State, name) is not null;

@@ -8,15 +8,15 @@ internal static class NetworkPrivileges
     private static readonly Permission HostNetworking = new(Verb.Use, "host-namespace");
 
     /// <summary>Docker's local networks, such as bridge, have no namespace, and appear only in the default.</summary>
-    public static bool MayReadEngine(Caller caller) => caller.Namespace == Namespaces.Default
-        && (caller.Has(new Permission(Verb.Read, "engine")) || ControlsHosts(caller)
+    public static bool MayReadLocal(Caller caller) => caller.Namespace == Namespaces.Default
+        && (caller.Has(new Permission(Verb.Read, "engine")) || HasHostAccess(caller)
             || caller.Grants.Any(grant => grant.Role == AccessRole.WebUiViewer));
 
-    public static bool MayChangeEngine(Caller caller) =>
-        caller.Namespace == Namespaces.Default && ControlsHosts(caller);
+    public static bool MayChangeLocal(Caller caller) =>
+        caller.Namespace == Namespaces.Default && HasHostAccess(caller);
 
     /// <exception cref="ApiException">the caller must not create a network on this host's engine</exception>
-    public static void RequireEngine(Caller caller)
+    public static void RequireLocal(Caller caller)
     {
         Require(caller, "a network of one engine; use --driver overlay");
         if (caller.Namespace != Namespaces.Default)
@@ -46,12 +46,12 @@ internal static class NetworkPrivileges
             Require(caller, "the ingress network");
     }
 
-    private static bool ControlsHosts(Caller caller) =>
+    private static bool HasHostAccess(Caller caller) =>
         caller.Has(HostNetworking, Namespaces.All) || caller.Has(new Permission(Verb.Create, "container"));
 
     private static void Require(Caller caller, string subject)
     {
-        if (!ControlsHosts(caller))
+        if (!HasHostAccess(caller))
             throw ApiException.Forbidden(
                 $"{caller.DenialMessage(HostNetworking, Namespaces.All)}: needed for {subject}");
     }

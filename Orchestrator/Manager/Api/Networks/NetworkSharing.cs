@@ -9,12 +9,12 @@ internal static class NetworkSharing
 {
     /// <param name="state">the view of the network's own namespace</param>
     /// <param name="names">namespace names, as users write them</param>
-    public static IEnumerable<Change> Share(StateSnapshot state, string text, IReadOnlyList<string> names)
+    public static IEnumerable<Change> Share(StateSnapshot state, string nameOrId, IReadOnlyList<string> names)
     {
-        var network = FindOwned(state, text);
+        var network = FindOwned(state, nameOrId);
         if (network.Spec.Ingress)
             throw ApiException.Bad("the ingress network cannot be shared: it connects no tasks to each other");
-        var added = Stored(state, network, names).Except(network.SharedWith).ToArray();
+        var added = StoredNames(state, network, names).Except(network.SharedWith).ToArray();
         if (added.Length == 0)
             return [];
         if (state.Nodes.Values.FirstOrDefault(LeaksDnsNames) is { } older)
@@ -37,10 +37,10 @@ internal static class NetworkSharing
     }
 
     /// <inheritdoc cref="Share"/>
-    public static IEnumerable<Change> Unshare(StateSnapshot state, string text, IReadOnlyList<string> names)
+    public static IEnumerable<Change> Unshare(StateSnapshot state, string nameOrId, IReadOnlyList<string> names)
     {
-        var network = FindOwned(state, text);
-        var removed = Stored(state, network, names).Intersect(network.SharedWith).ToArray();
+        var network = FindOwned(state, nameOrId);
+        var removed = StoredNames(state, network, names).Intersect(network.SharedWith).ToArray();
         List<Change> changes = [Change.Update(network with { SharedWith = network.SharedWith.RemoveRange(removed) })];
         foreach (var ns in removed)
         {
@@ -65,15 +65,15 @@ internal static class NetworkSharing
     private static bool LeaksDnsNames(Node node) => node is { IsDown: false, Description.Networking: not null }
         && !node.Description.Abilities.HasFlag(AgentAbilities.Teams);
 
-    private static SwarmNetwork FindOwned(StateSnapshot state, string text)
+    private static SwarmNetwork FindOwned(StateSnapshot state, string nameOrId)
     {
-        var network = Lookups.Network(state, text);
+        var network = Lookups.Network(state, nameOrId);
         return network.Namespace == state.Scope ? network : throw ApiException.Bad(
             $"network {network.Spec.Name} belongs to another namespace: use --namespace "
             + Namespaces.FromStored(network.Namespace));
     }
 
-    private static IEnumerable<string> Stored(StateSnapshot state, SwarmNetwork network, IReadOnlyList<string> names) =>
+    private static IEnumerable<string> StoredNames(StateSnapshot state, SwarmNetwork network, IReadOnlyList<string> names) =>
         names.Count == 0
             ? throw ApiException.Bad("namespace: at least one is required")
             : names.Select(name => StoredName(state, network, name));

@@ -28,7 +28,7 @@ internal static class NetworkWrites
         };
         await manager.CommitAsync(state =>
         {
-            RequireFree(state, spec);
+            RequireUnique(state, spec);
             var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
             if (!Subnets.TryAllocate(state, network, out var allocated, out var problem))
                 throw ApiException.Bad(problem);
@@ -44,7 +44,7 @@ internal static class NetworkWrites
         var id = network.Id;
         // After either timeout, the error names the remaining users.
         await manager.WaitUntilAsync(state => !MayBeDetaching(state, id), DetachmentDelay, ct);
-        await manager.WaitUntilAsync(state => !IsStopping(state, id), StopTimeout, ct);
+        await manager.WaitUntilAsync(state => !AreUsersStopping(state, id), StopTimeout, ct);
         await manager.CommitAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
     }
 
@@ -65,7 +65,7 @@ internal static class NetworkWrites
         }
     }
 
-    private static void RequireFree(StateSnapshot state, NetworkSpec spec)
+    private static void RequireUnique(StateSnapshot state, NetworkSpec spec)
     {
         if (state.NetworkNamed(spec.Name) is not null)
             throw ApiException.Conflict($"network with name {spec.Name} already exists");
@@ -80,7 +80,7 @@ internal static class NetworkWrites
         NetworkUsers.IncludingUpdates(state, network) is { Containers.IsEmpty: false, Services.IsEmpty: true };
 
     /// <summary>Whether the network's only users are shutting down, and are not all on lost nodes.</summary>
-    private static bool IsStopping(StateSnapshot state, NetworkId network)
+    private static bool AreUsersStopping(StateSnapshot state, NetworkId network)
     {
         var users = NetworkUsers.Of(state, network);
         return users is { Services.IsEmpty: true, Containers.IsEmpty: true, Names.IsEmpty: true }
@@ -103,7 +103,7 @@ internal static class NetworkWrites
 
     private static IEnumerable<Change> Removal(StateSnapshot state, SwarmNetwork network)
     {
-        if (IsUsedElsewhere(state.Unscoped, network))
+        if (IsUsedByOtherNamespace(state.Unscoped, network))
             throw ApiException.Bad($"network {network.Spec.Name} is in use in another namespace", ErrorCodes.InUse);
         if (network.Spec.Ingress
             && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publisher)
@@ -130,7 +130,7 @@ internal static class NetworkWrites
         return lost.Select(task => Detach(task, network.Id)).Append(Change.Delete(network));
     }
 
-    private static bool IsUsedElsewhere(StateSnapshot state, SwarmNetwork network)
+    private static bool IsUsedByOtherNamespace(StateSnapshot state, SwarmNetwork network)
     {
         var users = NetworkUsers.IncludingUpdates(state, network.Id);
         return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)

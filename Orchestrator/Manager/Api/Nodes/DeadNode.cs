@@ -11,17 +11,17 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
     /// <param name="state">covers all namespaces</param>
     public static DeadNode Find(StateSnapshot state, string text)
     {
-        var named = state.Nodes.Values.Where(node => Matches(node.Key, node.Description.Hostname)).ToList();
-        var down = named.FindAll(node => node.IsDown);
+        var matching = state.Nodes.Values.Where(node => Matches(node.Key, node.Description.Hostname)).ToList();
+        var down = matching.FindAll(node => node.IsDown);
         if (down is [var only])
             return new(only.Id, only.Description.Hostname);
-        var leftover = state.Volumes.Values
-            .Where(copy => Matches(copy.NodeId.Value, copy.Hostname) && state.Node(copy.NodeId) is null)
-            .MaxBy(copy => copy.Meta.CreatedAt);
-        if (down.Count == 0 && leftover is not null)
-            return new(leftover.NodeId, leftover.Hostname);
+        var volume = state.Volumes.Values
+            .Where(row => Matches(row.NodeId.Value, row.Hostname) && state.Node(row.NodeId) is null)
+            .MaxBy(row => row.Meta.CreatedAt);
+        if (down.Count == 0 && volume is not null)
+            return new(volume.NodeId, volume.Hostname);
         // Only the removal event distinguishes a completed replacement from a misspelled name.
-        if (named.Count == 0 && state.Events.After(EventCursor.Start).LastOrDefault(evt =>
+        if (matching.Count == 0 && state.Events.After(EventCursor.Start).LastOrDefault(evt =>
             evt is { Type: "node", Action: "remove" } && Matches(evt.Subject, evt.Attributes["name"])) is { } removal)
             return new(new(removal.Subject), removal.Attributes["name"]);
         var found = Lookups.Node(state, text);

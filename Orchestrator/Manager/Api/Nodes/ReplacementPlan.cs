@@ -34,7 +34,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
 
     private async Task<List<LostVolumeDto>> PlanAsync(List<Volume> group, CancellationToken ct)
     {
-        var rows = group.ConvertAll(copy => RowOf(copy, group) with { Reason = _lost.SkipReason(copy) });
+        var rows = group.ConvertAll(volume => RowOf(volume, group) with { Reason = _lost.SkipReason(volume) });
         if (CanRestore(rows))
             rows = await PreviewAsync(group, ct);
         if (rows.Find(row => row.Reason is not null) is { } blocked)
@@ -68,7 +68,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
 
     private async Task<List<LostVolumeDto>> PreviewOnAsync(List<Volume> group, Node? target, CancellationToken ct)
     {
-        var rows = group.ConvertAll(copy => RowOf(copy, group));
+        var rows = group.ConvertAll(volume => RowOf(volume, group));
         List<string> warnings = [];
         // The filter is lazy: one restore also covers the volumes saved with it, which FillRow marks as Included.
         foreach (var row in rows.Where(row => !row.Included))
@@ -77,7 +77,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
                 var set = await _previews.PreviewAsync(row.Name, target, ct);
                 foreach (var preview in set)
                     FillRow(preview, rows, requested: row.Name);
-                warnings.AddRange(RestoreEffects.HazardsOf(state, set[0].Run).Append(set[0].Run.Warning)
+                warnings.AddRange(RestoreEffects.RisksOf(state, set[0].Run).Append(set[0].Run.Warning)
                     .Where(text => text.Length > 0).Select(text => $"volume {row.Name}: {text}"));
             }
             catch (Exception e) when (e is ApiException or StorageException)
@@ -105,6 +105,6 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         row.Included = run.Volume != requested;
     }
 
-    private LostVolumeDto RowOf(Volume copy, List<Volume> group) =>
-        new() { Name = copy.DisplayName, Group = group[0].DisplayName, Needed = _lost.IsNeeded(copy) };
+    private LostVolumeDto RowOf(Volume volume, List<Volume> group) =>
+        new() { Name = volume.DisplayName, Group = group[0].DisplayName, Needed = _lost.IsNeeded(volume) };
 }

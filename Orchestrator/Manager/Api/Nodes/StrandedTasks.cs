@@ -17,7 +17,7 @@ internal static class StrandedTasks
             if (UnfitTasks.UnmetConstraint(state, task) is not { } unmet || UnfitTasks.HasOtherNode(state, task))
                 continue;
             var spec = state.SpecOf(task);
-            var outcome = UnfitTasks.StaysForBudget(state, task) ? "keep running until one can" : "stop";
+            var outcome = UnfitTasks.IsKeptByBudget(state, task) ? "keep running until one can" : "stop";
             warnings.Add($"{unmet}, and no other node can run the tasks of service "
                 + $"{Namespaces.Qualify(spec.Namespace, spec.Name)}, so they {outcome}");
         }

@@ -31,12 +31,12 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var state = manager.State;
-        var survey = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, "", http.RequestAborted);
+        var statuses = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, "", http.RequestAborted);
         IReadOnlyList<ClusterPluginDto> plugins =
         [
-            .. survey.SelectMany(node => node.Reports).Select(report => report.Name)
+            .. statuses.SelectMany(node => node.Reports).Select(report => report.Name)
                 .Union(state.All(StoredKinds.Plugins).Keys).Order(StringComparer.Ordinal)
-                .Select(name => PluginMapper.Write(RecordOf(state, name), survey)),
+                .Select(name => PluginMapper.Write(RecordOf(state, name), statuses)),
         ];
         await Respond.JsonAsync(http, plugins, PluginJson.Wire.IReadOnlyListClusterPluginDto);
     }
@@ -45,8 +45,8 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         var (manager, name) = (context.RequireManager(http), NameOf(http));
         var state = manager.State;
-        var survey = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, name, http.RequestAborted);
-        var plugin = PluginMapper.Write(RecordOf(state, name), survey);
+        var statuses = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, name, http.RequestAborted);
+        var plugin = PluginMapper.Write(RecordOf(state, name), statuses);
         if (plugin.Nodes.Count == 0 && !state.All(StoredKinds.Plugins).ContainsKey(name))
             throw ApiException.Missing($"plugin {name} not found");
         await Respond.JsonAsync(http, plugin, PluginJson.Wire.ClusterPluginDto);
@@ -62,11 +62,11 @@ internal sealed class PluginEndpoints(ApiContext context)
         // Changing only the failure policy bypasses a broken admission plugin, so no node's status may block it.
         var nodes = manager.State.Nodes.Values.Where(
             node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
-        var survey = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
+        var statuses = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
         // New settings may repair a plugin, so only a running process that would fail to restart blocks the change.
         if (!enables)
-            survey = survey.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);
-        var warnings = PluginWrites.CheckNodes(planned, survey, request.Force);
+            statuses = statuses.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);
+        var warnings = PluginWrites.CheckNodes(planned, statuses, request.Force);
         warnings = [.. warnings, .. EventSinkWarning.Of(planned, manager.State)];
         manager.Audit?.Name = Describe(name, request);
         await manager.CommitAsync(

@@ -9,9 +9,9 @@ internal static class PluginMapper
     public const string Refuse = "refuse";
     public const string Allow = "allow";
 
-    public static ClusterPluginDto Write(PluginRecord record, ImmutableArray<NodePlugins> survey)
+    public static ClusterPluginDto Write(PluginRecord record, ImmutableArray<NodePlugins> nodes)
     {
-        PluginManifest[] manifests = [.. survey.Select(node => node.Of(record.Name).Manifest).OfType<PluginManifest>()];
+        PluginManifest[] manifests = [.. nodes.Select(node => node.Of(record.Name).Manifest).OfType<PluginManifest>()];
         var manifest = manifests.FirstOrDefault();
         var points = record.Enabled || manifest is null ? record.Points : manifest.Points;
         var ifEnabled = record with { Enabled = true, Points = points };
@@ -31,7 +31,7 @@ internal static class PluginMapper
             Settings = [.. declared.Concat(undeclared).Select(setting => Write(setting, record, manifests))],
             Nodes =
             [
-                .. from node in survey
+                .. from node in nodes
                    let isNeeded = ifEnabled.RunsOn(node.Node.Spec.Role)
                    let report = StatusOf(record, node)
                    where isNeeded || report.Manifest is not null || report.Phase == PluginPhase.Invalid
@@ -49,9 +49,9 @@ internal static class PluginMapper
     public static PluginReport StatusOf(PluginRecord record, NodePlugins node)
     {
         var report = node.Of(record.Name);
-        var isBehind = record.RunsOn(node.Node.Spec.Role) && report.Manifest is not null
+        var isOutdated = record.RunsOn(node.Node.Spec.Role) && report.Manifest is not null
             && report.RecordVersion < record.Meta.Version;
-        return isBehind
+        return isOutdated
             ? new PluginReport { Name = record.Name, Manifest = report.Manifest, Phase = PluginPhase.Starting }
             : report;
     }

@@ -70,10 +70,10 @@ internal static class PluginWrites
 
     /// <returns>warnings about the nodes on which the plugin will not run, or may not</returns>
     /// <exception cref="ApiException">a node that needs the plugin cannot run it, and that is not forced</exception>
-    public static ImmutableArray<string> CheckNodes(PluginRecord next, ImmutableArray<NodePlugins> survey, bool force)
+    public static ImmutableArray<string> CheckNodes(PluginRecord next, ImmutableArray<NodePlugins> nodes, bool force)
     {
         var problems = (
-            from node in survey
+            from node in nodes
             where next.RunsOn(node.Node.Spec.Role)
             let report = node.Of(next.Name)
             let problem = report switch
@@ -85,13 +85,13 @@ internal static class PluginWrites
             where problem is not null
             select (Text: $"{node.Node.Description.Hostname}: {problem}", report.Phase))
             .ToLookup(found => found.Phase == PluginPhase.Unknown, found => found.Text);
-        var (unfit, unknown) = (Summary([.. problems[false]]), Summary([.. problems[true]]));
-        if (unfit is not null && !force)
+        var (broken, unknown) = (Summary([.. problems[false]]), Summary([.. problems[true]]));
+        if (broken is not null && !force)
             throw ApiException.Conflict(
-                $"plugin {next.Name} cannot run on {unfit}. Fix that, or enable the plugin anyway with --force");
+                $"plugin {next.Name} cannot run on {broken}. Fix that, or enable the plugin anyway with --force");
         string?[] warnings =
         [
-            unfit is null ? null : $"plugin {next.Name} cannot run on {unfit}",
+            broken is null ? null : $"plugin {next.Name} cannot run on {broken}",
             unknown is null ? null : $"plugin {next.Name} could not be checked on {unknown}",
         ];
         return [.. warnings.OfType<string>()];

@@ -39,7 +39,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             .. rows.Keys.Prepend(Namespaces.Default).Distinct()
                 .Where(caller.HasRoleIn)
                 .Select(name => rows.GetValueOrDefault(name) ?? new() { Name = name })
-                .Select(row => Write(row, QuotaUsage.Of(state, row.Name))),
+                .Select(row => ToDto(row, QuotaUsage.Of(state, row.Name))),
         ];
         return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListNamespaceDto);
     }
@@ -57,7 +57,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
                 throw ApiException.Conflict($"namespace {row.Name} already exists");
             if (state.All(StoredKinds.Namespaces).Count >= MaxNamespaces)
                 throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached");
-            return WithGuards(state, Change.Create(row), request);
+            return WithPreconditions(state, Change.Create(row), request);
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status201Created);
     }
@@ -70,8 +70,8 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             throw ApiException.Bad("Name: a namespace cannot be renamed");
         await manager.CommitAsync(
             state => name == Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name)
-                ? WithGuards(state, Change.Create(Apply(manager, New(manager, name), request)), request)
-                : WithGuards(state, Change.Update(Apply(manager, Find(state, name), request)), request),
+                ? WithPreconditions(state, Change.Create(Apply(manager, New(manager, name), request)), request)
+                : WithPreconditions(state, Change.Update(Apply(manager, Find(state, name), request)), request),
             http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
@@ -137,7 +137,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
     }
 
     /// <summary>All queues' guarantees must fit the cluster, so the write fails if another namespace changes.</summary>
-    private static Change[] WithGuards(StateSnapshot state, Change change, NamespaceDto request)
+    private static Change[] WithPreconditions(StateSnapshot state, Change change, NamespaceDto request)
     {
         if (request.Queue?.Guarantees is not { Count: > 0 })
             return [change];
@@ -157,7 +157,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         _ => throw ApiException.Bad($"Quota.{field} must not be negative, except -1 for no limit"),
     };
 
-    private static NamespaceDto Write(ClusterNamespace row, QuotaUsage used) => new()
+    private static NamespaceDto ToDto(ClusterNamespace row, QuotaUsage used) => new()
     {
         Name = row.Name,
         Quota = new()

@@ -37,7 +37,7 @@ internal static class QuotaAdmission
                 RequireLimit(ns, next.Spec, baseline, QuotaUsage.CpuLimit, "CPU", "--limit-cpu", "cpus");
             if (stored.Quota.MemoryBytes is not null)
                 RequireLimit(ns, next.Spec, baseline, QuotaUsage.MemoryLimit, "memory", "--limit-memory", "memory");
-            if (Overlaps(next.Spec) && (old is null || !Overlaps(old.Spec) || growth.Tasks > 0))
+            if (AllowsOverlap(next.Spec) && (old is null || !AllowsOverlap(old.Spec) || growth.Tasks > 0))
                 throw ApiException.Forbidden(
                     $"namespace {ns} has a quota, so the runs of {next.Spec.Name} must not overlap: set "
                     + $"--concurrency, or the label {ServiceOptions.ScheduleOverlap.Label}, to forbid or replace",
@@ -69,7 +69,7 @@ internal static class QuotaAdmission
     }
 
     /// <summary>A scheduled job's runs may overlap. The quota counts only one, as runs bypass the API.</summary>
-    private static bool Overlaps(ServiceSpec spec) =>
+    private static bool AllowsOverlap(ServiceSpec spec) =>
         ServiceOptions.Schedule.Of(spec).Length > 0 && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
 
     private static void RequireWithin(ClusterNamespace ns, QuotaUsage used, QuotaUsage added)

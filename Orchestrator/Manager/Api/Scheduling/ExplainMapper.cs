@@ -102,7 +102,7 @@ internal static class ExplainMapper
             NodeId = node.Node.Id.Value, Name = NameOf(node.Node), Tasks = node.Tasks,
         })],
         Next = Write(plan.Explanation),
-        PushedOut = Wire.ListOrNull(plan.PushedOut, preempted => new PushedOutDto
+        PushedOut = Wire.ListOrNull(plan.Preemptions, preempted => new PushedOutDto
         {
             NodeId = preempted.Node.Id.Value, Name = NameOf(preempted.Node), Tasks = preempted.Tasks,
         }),

@@ -14,7 +14,7 @@ internal static class RebalanceMapper
         Moves = [.. plan.Moves.Select(Write)],
         LeftAlone =
         [
-            .. plan.LeftAlone.Take(MaxSkipped).Select(
+            .. plan.SkippedServices.Take(MaxSkipped).Select(
                 skipped => new LeftAloneDto { Service = skipped.Service.UniqueName!, Why = skipped.Why }),
         ],
         UnderWay = plan.InProgress,

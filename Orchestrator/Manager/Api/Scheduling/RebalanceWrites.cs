@@ -28,7 +28,7 @@ internal sealed class RebalanceWrites(
         await manager.CommitAsync(state =>
         {
             plan = Plan(state);
-            return Rebalancer.Begin(plan.Moves, manager.Time.GetUtcNow());
+            return Rebalancer.Evict(plan.Moves, manager.Time.GetUtcNow());
         }, ct);
         return plan;
     }

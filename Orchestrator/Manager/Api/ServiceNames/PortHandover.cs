@@ -24,8 +24,8 @@ internal static class PortHandover
         {
             // Ports with explicit numbers move first. Number 0 requests an assigned one, like an automatic nodePort.
             var moved = kept.RemoveAll(
-                config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
-            if (Publishes(next, 0, port)
+                config => config.Protocol != port.Protocol || !Requests(next, config.Published, port));
+            if (Requests(next, 0, port)
                 && AssignedPort(state, stored, old with { IngressPorts = kept }, port) is { } assigned)
                 moved = moved.Add(assigned);
             kept = kept.RemoveRange(moved);
@@ -50,7 +50,7 @@ internal static class PortHandover
             ? service
             : null;
 
-    private static bool Publishes(ServiceNameSpec name, uint published, MappedPort port) =>
+    private static bool Requests(ServiceNameSpec name, uint published, MappedPort port) =>
         name.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
             .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
@@ -74,6 +74,6 @@ internal static class PortHandover
 
         // The Service requests an assigned port for the same target, and has none under its own name.
         bool NeedsPort(ServiceNameSpec spec) => !assigned.Exists(config => config.Name == spec.Name) && spec.Ports.Any(
-            mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target && Publishes(spec, 0, mapped));
+            mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target && Requests(spec, 0, mapped));
     }
 }

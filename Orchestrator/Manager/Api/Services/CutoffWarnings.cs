@@ -9,9 +9,9 @@ internal static class CutoffWarnings
 {
     private const int MaxListed = 10;
 
-    public static IEnumerable<string> Of(Caller caller, IEnumerable<BrokenReference> cutoffs) =>
-        from cutoff in cutoffs
-        group NameOf(caller, cutoff.Dependent) by (cutoff.Kind, cutoff.Target, cutoff.Reason) into same
+    public static IEnumerable<string> Of(Caller caller, IEnumerable<BrokenReference> references) =>
+        from broken in references
+        group NameOf(caller, broken.Dependent) by (broken.Kind, broken.Target, broken.Reason) into same
         let names = same.Distinct().Order(StringComparer.Ordinal).ToList()
         select string.Join(", ", names.Take(MaxListed))
             + (names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "")

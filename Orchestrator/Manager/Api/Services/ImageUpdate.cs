@@ -14,21 +14,21 @@ namespace Orchestrator.Manager.Api.Services;
 internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registries)
 {
     /// <param name="tag">if empty, the service's current tag is resolved again</param>
-    /// <param name="named">instead of a tag, an image of the same repository</param>
+    /// <param name="image">instead of a tag, an image of the same repository</param>
     /// <exception cref="ApiException">the update failed; the service is unchanged</exception>
-    public async Task<ServiceHookAnswerDto> RunAsync(ServiceHook hook, string tag, string named, CancellationToken ct)
+    public async Task<ServiceHookAnswerDto> RunAsync(ServiceHook hook, string tag, string image, CancellationToken ct)
     {
         while (true)
         {
             var service = manager.State.Service(hook.ServiceId)
                 ?? throw ApiException.Missing($"the service of deploy webhook {hook.Id} no longer exists");
             var before = service.Spec.Template.Container.Image;
-            var desired = Requested(service.Spec, tag, named);
-            var found = await ResolveAsync(service, desired, isExplicit: tag.Length + named.Length > 0, ct);
+            var desired = RequestedImage(service.Spec, tag, image);
+            var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
             var changed = found.Image != before;
             // Null after a concurrent image change. Then resolve again: this digest may be older than the stored one.
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
-                manager, hook.ServiceId, spec => spec.Template.Container.Image == before ? With(spec, found) : null,
+                manager, hook.ServiceId, spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null,
                 $"hook {hook.Id}", ct);
             if (warnings is not null)
                 return new ServiceHookAnswerDto
@@ -39,14 +39,14 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         }
     }
 
-    private ImageName Requested(ServiceSpec spec, string tag, string named)
+    private ImageName RequestedImage(ServiceSpec spec, string tag, string image)
     {
         var text = spec.Template.Container.Image;
         if (!manager.State.Nodes.Values.Any(node => node.Description.RunsImages)
             || !ImageName.TryParse(text, out var current))
             throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is not a registry image");
-        if (named.Length > 0)
-            return Named(spec.Namespace, current, tag, named);
+        if (image.Length > 0)
+            return InSameRepository(spec.Namespace, current, tag, image);
         if (tag.Length > 0)
             return ImageName.TryParse($"{current.Name}:{tag}", out var tagged) && tagged.Digest.Length == 0
                 ? tagged
@@ -56,16 +56,16 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             : current.WithoutDigest;
     }
 
-    private static ImageName Named(string ns, ImageName current, string tag, string named)
+    private static ImageName InSameRepository(string ns, ImageName current, string tag, string image)
     {
         if (tag.Length > 0)
             throw ApiException.Bad("tag and image are mutually exclusive");
-        if (!ImageName.TryParse(named, out var other))
-            throw ApiException.Bad($"image: '{named}' is not a valid image name");
+        if (!ImageName.TryParse(image, out var other))
+            throw ApiException.Bad($"image: '{image}' is not a valid image name");
         if (GeneratedTags.PrivateNameOf(ns, other) is { } privateName && privateName.Path == current.Path)
             other = privateName;
         return other.Registry == current.Registry && other.Path == current.Path ? other : throw ApiException.Bad(
-            $"image: '{named}' is not in {current.Name}, the only repository that this webhook accepts");
+            $"image: '{image}' is not in {current.Name}, the only repository that this webhook accepts");
     }
 
     /// <param name="isExplicit">a tag was given, so it may stay unpinned for each node to resolve</param>
@@ -109,7 +109,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     }
 
     /// <summary>Also updates other containers that use the main container's image, such as a migration.</summary>
-    private static ServiceSpec With(ServiceSpec spec, Resolved found)
+    private static ServiceSpec WithImage(ServiceSpec spec, Resolved found)
     {
         var before = spec.Template.Container.Image;
         var template = spec.Template.MapContainers(container =>
@@ -118,7 +118,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
                 : container);
         var platforms = template.AllImages().All(image => image == found.Image)
             ? found.Platforms
-            : Narrowed(template.Placement?.Platforms ?? [], found.Platforms);
+            : CommonPlatforms(template.Placement?.Platforms ?? [], found.Platforms);
         var placement = platforms.IsEmpty && template.Placement is null
             ? null
             : (template.Placement ?? new Placement()) with { Platforms = platforms };
@@ -126,7 +126,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     }
 
     /// <summary>Intersects with the stored platforms, which also cover the other containers' images.</summary>
-    private static ImmutableArray<Platform> Narrowed(ImmutableArray<Platform> stored, ImmutableArray<Platform> found)
+    private static ImmutableArray<Platform> CommonPlatforms(ImmutableArray<Platform> stored, ImmutableArray<Platform> found)
     {
         if (found.IsEmpty)
             return stored;

@@ -66,7 +66,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
             manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         warnings = [.. warnings, .. references.Warnings];
         warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, id, previous: null)];
-        warnings = [.. warnings, .. UnpinnedPaths.AfterWrite(manager.State, id, http.Request.Headers.UserAgent)];
+        warnings = [.. warnings, .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, http.Request.Headers.UserAgent)];
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
             new ServiceCreateResponseDto
             {
@@ -92,19 +92,19 @@ internal sealed class ServiceEndpoints(ApiContext context)
         }
         else
         {
-            var keepsPod = body.TaskTemplate?.Pod is null;
+            var omitsPod = body.TaskTemplate?.Pod is null;
             OmittedFields.Restore(body, stored.Spec);
             AutoscaleRequests.KeepCount(body, before, stored);
             var references = new StackReferences(manager, stored.Spec);
             var spec = references.Resolve(ServiceSpecMapper.Read(body));
             var warnings = new List<string>(await ServiceWrites.UpdateAsync(
-                manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy")));
+                manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, http.Flag("deploy")));
             warnings.AddRange(RunningPodWarnings.Of(manager.State, stored));
             warnings.AddRange(references.Warnings);
             if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
                 warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
             warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
-            warnings.AddRange(UnpinnedPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
+            warnings.AddRange(UnpinnedPaths.WarningsAfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
             response.Warnings = PluginReviews.Join(
                 SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
         }
@@ -123,11 +123,11 @@ internal sealed class ServiceEndpoints(ApiContext context)
     }
 
     /// <summary>Selects the request's registry credentials, or the stored ones if it has no header.</summary>
-    /// <param name="keepsPod">the request omits sidecars and init containers, so they keep their credentials</param>
-    private static Func<Service, string> RegistryAuth(HttpContext http, bool keepsPod)
+    /// <param name="omitsPod">the request omits sidecars and init containers, so they keep their credentials</param>
+    private static Func<Service, string> RegistryAuth(HttpContext http, bool omitsPod)
     {
         if (RegistryHeader.Text(http) is { } header)
-            return service => header.Length == 0 && keepsPod
+            return service => header.Length == 0 && omitsPod
                 ? RegistryCredentials.HeaderForAny(
                     service.Spec.Template.PodContainers().Select(one => one.Container.Image), service.RegistryAuth)
                 : header;

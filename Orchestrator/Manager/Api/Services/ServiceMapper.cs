@@ -22,7 +22,7 @@ internal static class ServiceMapper
         UpdatedAt = service.Meta.UpdatedAt,
         Spec = ServiceSpecMapper.Write(
             insertDefaults ? SpecDefaults.Insert(state.ScaledSpecOf(service)) : state.ScaledSpecOf(service)),
-        PreviousSpec = Revisions.Previous(state, service) is { } before ? ServiceSpecMapper.Write(before) : null,
+        PreviousSpec = Revisions.PreviousSpec(state, service) is { } before ? ServiceSpecMapper.Write(before) : null,
         Endpoint = Endpoint(state, service),
         UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
         JobStatus = service.Job is { } job ? Job(job, service, now) : null,

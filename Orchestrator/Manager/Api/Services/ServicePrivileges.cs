@@ -18,7 +18,7 @@ internal static class ServicePrivileges
     /// Skips these checks. Only the administrator and deploy webhooks have it. A webhook's creator was checked, and a
     /// webhook changes only the image version.
     /// </summary>
-    private static readonly Permission Unchecked = new(Verb.Update, "service-image");
+    private static readonly Permission SkipChecks = new(Verb.Update, "service-image");
 
     /// <summary>Called for every transaction of the API, on each attempt.</summary>
     /// <returns>the changes, with the specs' restrictions set and with preconditions against races</returns>
@@ -57,12 +57,12 @@ internal static class ServicePrivileges
     /// <summary>Called before exec, copy and port forwarding.</summary>
     public static void RequireTaskAccess(ManagerContext manager, StateSnapshot state, ServiceTask task)
     {
-        if (manager.Caller.Has(Unchecked))
+        if (manager.Caller.Has(SkipChecks))
             return;
         // The task may have ended, or may outlive its service.
         var owner = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         RequireControl(manager, state, owner);
-        Require(manager.Caller, owner.Spec, ServiceReach.NeedsOnNode(state, task), $"service {owner.Spec.Name}");
+        Require(manager.Caller, owner.Spec, ServiceReach.HostAccessOnNode(state, task), $"service {owner.Spec.Name}");
         if (state.Service(task.ServiceId) is { } service)
             RequireControl(manager, state, service);
     }
@@ -77,7 +77,7 @@ internal static class ServicePrivileges
             guards.Add(accountGuard);
 
         // Unchecked callers are examined too once access is set up, because their write can give a sharer new access.
-        var isChecked = !caller.Has(Unchecked);
+        var isChecked = !caller.Has(SkipChecks);
         var isUnprivileged = old is null && (isChecked || state.Access is not null)
             && IsUnprivileged(state, next, manager.TlsPort);
         if (isChecked && !isUnprivileged)
@@ -153,9 +153,9 @@ internal static class ServicePrivileges
         ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
         var caller = manager.Caller;
-        if (caller.Has(Unchecked))
+        if (caller.Has(SkipChecks))
             return;
-        var group = ServiceReach.Closure(
+        var group = ServiceReach.TransitiveClosure(
             service, linked => ServiceReach.Sources(state, linked).Concat(ServiceReach.Sharers(state, linked)));
         foreach (var linked in group)
         {
@@ -172,7 +172,7 @@ internal static class ServicePrivileges
 
             foreach (var task in state.TasksOf(linked.Id).Values)
                 if (withFinishedTasks || !task.Status.State.IsTerminal())
-                    Require(caller, linked.Spec, ServiceReach.NeedsOnNode(state, task), subject);
+                    Require(caller, linked.Spec, ServiceReach.HostAccessOnNode(state, task), subject);
         }
     }
 
@@ -190,7 +190,7 @@ internal static class ServicePrivileges
         return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
 
         IEnumerable<string> AccessOf(Service service) =>
-            from linked in ServiceReach.Closure(service, sharer => ServiceReach.Sources(state, sharer))
+            from linked in ServiceReach.TransitiveClosure(service, sharer => ServiceReach.Sources(state, sharer))
             from access in HostNeeds.Of(linked.Spec, state, apiPort).Select(need => need.Kind)
                 .Append(state.AccountOf(linked.Spec)?.Id ?? "")
             where access.Length > 0
@@ -200,7 +200,7 @@ internal static class ServicePrivileges
     /// <summary>A sharer that was admitted while its source had no access would inherit it unchecked.</summary>
     private static void RequireTrustedSharers(Caller caller, StateSnapshot state, Service service)
     {
-        foreach (var sharer in ServiceReach.Closure(service, source => ServiceReach.Sharers(state, source)).Skip(1))
+        foreach (var sharer in ServiceReach.TransitiveClosure(service, source => ServiceReach.Sharers(state, source)).Skip(1))
             // A restricted sharer is trusted only if the caller wrote all its revisions.
             if (ServiceReach.SpecsInUse(state, sharer).Any(spec => spec.Restrictions != HostRestrictions.None)
                 && (ulong)state.RevisionsOf(sharer.Id).Count(stored => stored.Author == caller.Name) != sharer.Revision)

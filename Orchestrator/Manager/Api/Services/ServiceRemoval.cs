@@ -28,10 +28,10 @@ internal static class ServiceRemoval
             throw ApiException.Conflict(
                 $"service {service.Spec.Name} authenticates the requests of {string.Join(", ", names)}, which would "
                 + "then fail: first remove those services, or change their --domain-forward-auth", ErrorCodes.InUse);
-        return RemovalOrder.Begin(state, service, now);
+        return RemovalOrder.RemovalChanges(state, service, now);
     }
 
-    public static IEnumerable<BrokenReference> CutoffsOf(StateSnapshot state, string name)
+    public static IEnumerable<BrokenReference> BrokenDependents(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);
         return BrokenReferences.Of(state, [Change.Delete(service)])

@@ -28,7 +28,7 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
     {
         var service = New(manager, spec, registryAuth);
-        return (service.Id, await manager.CommitAsync(state => Creation(state, service), ct));
+        return (service.Id, await manager.CommitAsync(state => CreateChanges(state, service), ct));
     }
 
     /// <summary>Dry run of a create: validates the service and plans its placement without writing.</summary>
@@ -36,7 +36,7 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
     {
         var service = New(manager, new StackReferences(manager, stored: null).Resolve(spec), "");
-        var transaction = Transaction.Of([.. Creation(manager.State, service)]);
+        var transaction = Transaction.Of([.. CreateChanges(manager.State, service)]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent);
         var state = StateStore.After(manager.State, transaction, out var refusal);
@@ -62,14 +62,14 @@ internal static class ServiceWrites
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
 
-    private static ImmutableArray<Change> Creation(StateSnapshot state, Service given)
+    private static ImmutableArray<Change> CreateChanges(StateSnapshot state, Service given)
     {
         if (state.ServiceNamed(given.Spec.Name) is not null)
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {given.Spec.Name} already exists");
         DependencyValidator.CheckCycles(given, state);
-        return Revisions.First(state, Allocate(state, given, given.Meta.CreatedAt, out var more))
-            .AddRange(HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt)).AddRange(more);
+        return Revisions.First(state, Allocate(state, given, given.Meta.CreatedAt, out var extraChanges))
+            .AddRange(HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt)).AddRange(extraChanges);
     }
 
     /// <summary>Rejects features that need a newer state format (cluster version) than all managers support.</summary>
@@ -96,9 +96,9 @@ internal static class ServiceWrites
     }
 
     /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
-    /// <param name="more">preconditions on the domains' secrets, and the changes that grow full networks</param>
+    /// <param name="extraChanges">preconditions on the domains' secrets, and the changes that grow full networks</param>
     private static Service Allocate(
-        StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> more)
+        StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> extraChanges)
     {
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
@@ -110,7 +110,7 @@ internal static class ServiceWrites
                 : AllocationError(problem, PublishedPorts.FindConflict(state, service));
         if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
             throw ApiException.Bad(certificate);
-        more = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Require), .. growth];
+        extraChanges = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Require), .. growth];
         return connected;
     }
 
@@ -136,7 +136,7 @@ internal static class ServiceWrites
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         CheckUpdate(manager, spec, stored);
-        return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec, isDeployment) with
+        return ReplaceAsync(manager, target, (state, old) => WithNewSpec(state, old, spec, isDeployment) with
         {
             RegistryAuth = authOf(old),
         }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
@@ -184,7 +184,7 @@ internal static class ServiceWrites
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var changes = UpdateChanges(
-            state, old, Changed(state, old, spec, isDeployment), UpdateState.Updating, "", now);
+            state, old, WithNewSpec(state, old, spec, isDeployment), UpdateState.Updating, "", now);
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
@@ -192,7 +192,7 @@ internal static class ServiceWrites
         return (next, next.Service(old.Id)!);
     }
 
-    /// <summary>Rolls back to <see cref="Revisions.Previous"/>. A second rollback undoes the first.</summary>
+    /// <summary>Rolls back to <see cref="Revisions.PreviousSpec"/>. A second rollback undoes the first.</summary>
     /// <param name="number">a specific revision instead of the previous one</param>
     /// <returns>warnings, including those about dangerous settings that the rollback restores</returns>
     public static async Task<IReadOnlyList<string>> RollBackAsync(
@@ -201,7 +201,7 @@ internal static class ServiceWrites
         string[] hazards = [];
         var warnings = await ReplaceAsync(manager, target, (state, old) =>
         {
-            var before = number is { } given ? StoredRevision(state, old, given).Spec : Revisions.Previous(state, old)
+            var before = number is { } given ? StoredRevision(state, old, given).Spec : Revisions.PreviousSpec(state, old)
                 ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
             hazards = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
@@ -222,7 +222,7 @@ internal static class ServiceWrites
             RequireFormat(manager, spec);
             hazards = [.. ExposureWarnings.Of(spec, state), .. TwoWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
-                return Creation(
+                return CreateChanges(
                     state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });
             if (spec.Mode.Kind != old.Spec.Mode.Kind)
                 throw ApiException.Conflict($"service {spec.Name} had another mode, which cannot be changed: first "
@@ -267,10 +267,10 @@ internal static class ServiceWrites
         var before = manager.State;
         await manager.CommitAsync(
             state => ServiceRemoval.Of(before = state, name, manager.Time.GetUtcNow()), ct);
-        return [.. CutoffWarnings.Of(manager.Caller, ServiceRemoval.CutoffsOf(before, name))];
+        return [.. CutoffWarnings.Of(manager.Caller, ServiceRemoval.BrokenDependents(before, name))];
     }
 
-    private static Service Changed(StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment)
+    private static Service WithNewSpec(StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment)
     {
         var name = spec.Name.Length == 0 ? old.Spec.Name : spec.Name;
         if (name != old.Spec.Name)
@@ -290,8 +290,8 @@ internal static class ServiceWrites
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckCycles(next, state);
-        var allocated = Allocate(state, next, now, out var more);
-        return [.. Revisions.Next(state, old, allocated, phase, message, now, isDeployment), .. more];
+        var allocated = Allocate(state, next, now, out var extraChanges);
+        return [.. Revisions.AddNext(state, old, allocated, phase, message, now, isDeployment), .. extraChanges];
     }
 
     private static ServiceRevision StoredRevision(StateSnapshot state, Service service, ulong number) =>

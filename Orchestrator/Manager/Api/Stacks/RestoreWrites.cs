@@ -25,7 +25,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         {
             case StackChangeDto.Service:
                 var service = Find(revision.Services, item => item.Spec.Name == name);
-                await ParkSwappedDomainsAsync(service.Spec, ct);
+                await ReleaseSwappedDomainsAsync(service.Spec, ct);
                 return await ServiceWrites.RestoreAsync(manager, state =>
                 {
                     RequireToWrite(kind, name, state.ServiceNamed(name));
@@ -33,7 +33,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 }, service.RegistryAuth, ct);
             case StackChangeDto.ServiceName:
                 var serviceName = Find(revision.ServiceNames, item => item.Name == name);
-                return await manager.CommitAsync(state => RestoreName(state, serviceName), ct);
+                return await manager.CommitAsync(state => RestoreServiceName(state, serviceName), ct);
             case StackChangeDto.Secret or StackChangeDto.Config:
                 var file = Find(revision.Files, item => item.Name == name && RollbackTarget.KindOf(item) == kind);
                 await RestoreFileAsync(file, ct);
@@ -60,7 +60,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
     }
 
     /// <summary>Services that swap domains would block each other, so one first moves to an unused path.</summary>
-    private async Task ParkSwappedDomainsAsync(ServiceSpec spec, CancellationToken ct)
+    private async Task ReleaseSwappedDomainsAsync(ServiceSpec spec, CancellationToken ct)
     {
         var state = manager.State;
         var index = RouteIndex.Of(state);
@@ -82,7 +82,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         }
     }
 
-    private IEnumerable<Change> RestoreName(StateSnapshot state, ServiceNameSpec recorded)
+    private IEnumerable<Change> RestoreServiceName(StateSnapshot state, ServiceNameSpec recorded)
     {
         var (current, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
         RequireToWrite(StackChangeDto.ServiceName, recorded.Name, current);

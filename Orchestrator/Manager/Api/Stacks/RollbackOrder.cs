@@ -53,7 +53,7 @@ internal static class RollbackOrder
     {
         var request = $"POST /swarmnet/v1/stacks/{stack}/rollback";
         return change.Action == StackChangeDto.Remove
-            ? new(RemovalOf(change), manager.Caller.Namespace, change.Name, request)
+            ? new(PermissionToRemove(change), manager.Caller.Namespace, change.Name, request)
             : new(new(Verb.Rollback, "service"), manager.Caller.Namespace,
                 $"{change.Name} ({change.Kind} of stack {stack})", request);
     }
@@ -63,7 +63,7 @@ internal static class RollbackOrder
     /// accepts. A service whose data a restored service takes over is removed first; other removals run last.
     /// </summary>
     /// <param name="warnings">receives each change's warnings, by its index</param>
-    private static async Task<Ordered> OrderAsync(
+    private static async Task<OrderedPlan> OrderAsync(
         ManagerContext manager, ScratchCluster scratch, StackRevision revision,
         Dictionary<int, IReadOnlyList<string>> warnings, CancellationToken ct)
     {
@@ -130,13 +130,13 @@ internal static class RollbackOrder
     private static bool IsRestoredService(StackChangeDto change) =>
         change is { Kind: StackChangeDto.Service, Action: not StackChangeDto.Remove };
 
-    private static Permission RemovalOf(StackChangeDto change) =>
+    private static Permission PermissionToRemove(StackChangeDto change) =>
         new(Verb.Delete, change.Kind == StackChangeDto.BackupPolicy ? BackupEndpoints.Kind : change.Kind);
 
     private static Task<IReadOnlyList<string>> RemoveAsync(
         ManagerContext manager, StackChangeDto change, CancellationToken ct)
     {
-        manager.Require(RemovalOf(change), $"the rollback removes {change.Name}");
+        manager.Require(PermissionToRemove(change), $"the rollback removes {change.Name}");
         if (change.Kind == StackChangeDto.BackupPolicy)
             return manager.CommitAsync(
                 state => new BackupWrites(manager, state, change.Name).RemovePolicy(), ct);
@@ -147,6 +147,6 @@ internal static class RollbackOrder
     }
 
     /// <param name="Changes">in the order of the writes, not of the plan</param>
-    private sealed record Ordered(
+    private sealed record OrderedPlan(
         StackRollbackDto Plan, List<StackChangeDto> Changes, List<DeploymentWrite> Writes, WriteOrder Search);
 }

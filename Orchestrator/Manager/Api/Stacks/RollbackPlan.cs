@@ -47,7 +47,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         Remove(
             StackChangeDto.ServiceName, _objects.ServiceNames.Select(item => item.Spec.Name),
             revision.ServiceNames.Select(item => item.Name));
-        WarnAboutScope();
+        WarnAboutLaterRevisions();
         return new StackRollbackDto
         {
             Revision = revision.Number,
@@ -71,8 +71,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         {
             if (!pending.Remove(name, out var service))
                 return;
-            foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
-                Visit(after.Service);
+            foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
+                Visit(dependency.Service);
             ordered.Add(service);
         }
     }
@@ -89,7 +89,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 
     private void WarnAboutSkippedJobs()
     {
-        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.IsOneShot))
+        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.IsSkippedJob))
             if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
                 _warnings.Add($"one-shot service {job.Name} does not run again, because it may be a migration: to run "
                     + "its earlier version, deploy the earlier files");
@@ -169,7 +169,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         Remove(StackChangeDto.BackupPolicy, removed, recorded: []);
     }
 
-    private void WarnAboutScope()
+    private void WarnAboutLaterRevisions()
     {
         var history = new StackRevisions(state, revision.Stack);
         if (_changes.Count > 0 && history.HasExternalChanges)

@@ -32,10 +32,10 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>A job that other services wait for. An old migration often fails on a newer schema, or reverts it, so
     /// it is skipped. It does run if its revision failed, as it may never have run, or if it replaces a migration that
     /// would otherwise still start.</summary>
-    public bool IsOneShot(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
-        && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !WouldStart(recorded);
+    public bool IsSkippedJob(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
+        && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !HasPendingVersion(recorded);
 
-    public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsOneShot(recorded);
+    public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsSkippedJob(recorded);
 
     /// <summary>Version 0.3 stored a Helm hook as a plain Kubernetes Job, so any removed Job may be one.</summary>
     public bool MayBeHook(ServiceSpec recorded)
@@ -60,15 +60,15 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         && Canonical.Same(one.Driver ?? new DriverConfig(), other.Driver ?? new DriverConfig());
 
     public ServiceNameSpec Resolve(ServiceNameSpec name) =>
-        name with { Network = new NetworkId(Network(name.Network.Value)) };
+        name with { Network = new NetworkId(ResolveNetwork(name.Network.Value)) };
 
     /// <summary>Forced restarts and an autoscaler's count are not rolled back.</summary>
     public ServiceSpec Resolve(ServiceSpec spec)
     {
         var current = state.ServiceNamed(spec.Name);
         var secrets = spec.Template.AllSecrets();
-        spec = ServiceFiles.MapReferences(spec, one => one with { Id = File(one, secrets.Contains(one)) });
-        var labels = WithoutUnmetHooks(spec);
+        spec = ServiceFiles.MapReferences(spec, one => one with { Id = ResolveFile(one, secrets.Contains(one)) });
+        var labels = WithoutUnmetDependencies(spec);
         // An upgraded chart stays upgraded. Otherwise its next deployment could repeat the install hooks.
         if (current?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
             labels = labels.Remove(WorkloadLabels.Install);
@@ -77,7 +77,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             Labels = labels,
             Template = spec.Template with
             {
-                Networks = [.. spec.Template.Networks.Select(one => one with { Network = Network(one.Network) })],
+                Networks = [.. spec.Template.Networks.Select(one => one with { Network = ResolveNetwork(one.Network) })],
                 ForceUpdate = (current?.Spec ?? spec).Template.ForceUpdate,
             },
         };
@@ -89,7 +89,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         AwaitedJobs.Contains(name) || (state.ServiceNamed(name) is { } current && OneShots.IsMigration(state, current));
 
     /// <summary>Another version of the service waits for its first run, or for a retry.</summary>
-    private bool WouldStart(ServiceSpec recorded)
+    private bool HasPendingVersion(ServiceSpec recorded)
     {
         if (state.ServiceNamed(recorded.Name) is not { } current
             || TemplateIdentity.AreSameVersion(current.Spec, recorded))
@@ -100,7 +100,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     }
 
     /// <summary>A hook that has since failed or been pruned does not run again, so nothing may wait for it.</summary>
-    private ImmutableSortedDictionary<string, string> WithoutUnmetHooks(ServiceSpec spec)
+    private ImmutableSortedDictionary<string, string> WithoutUnmetDependencies(ServiceSpec spec)
     {
         var awaited = ServiceOptions.DependsOn.Of(spec);
         var kept = awaited.RemoveAll(after => after.Condition == StartCondition.Completed
@@ -114,7 +114,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     }
 
     /// <returns>the name if the network does not exist, so that a refusal names it</returns>
-    private string Network(string id)
+    private string ResolveNetwork(string id)
     {
         if (state.Network(new NetworkId(id)) is not null
             || revision.Networks.FirstOrDefault(network => network.Id.Value == id) is not { } recorded)
@@ -123,7 +123,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     }
 
     /// <summary>Uses the name's current version, unless the service used another version than the stack.</summary>
-    private FileId File(FileReference reference, bool isSecret)
+    private FileId ResolveFile(FileReference reference, bool isSecret)
     {
         var recorded = revision.Files.FirstOrDefault(file => file.Name == reference.Name && file.IsSecret == isSecret);
         var keepsVersion = recorded is null ? reference.IsPinned : recorded.Id != reference.Id;

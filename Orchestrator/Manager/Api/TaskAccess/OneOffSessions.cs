@@ -21,7 +21,7 @@ public sealed class OneOffSessions
         while (true)
         {
             await Task.Delay(Interval, time, ct);
-            foreach (var job in Abandoned(store.Current, self))
+            foreach (var job in OrphanedJobs(store.Current, self))
                 await TryRemoveAsync(proposer, job, time, ct);
         }
     }
@@ -36,7 +36,7 @@ public sealed class OneOffSessions
             await TryRemoveAsync(manager.Proposer, service, manager.Time, CancellationToken.None);
     }
 
-    internal IEnumerable<Service> Abandoned(StateSnapshot state, NodeId self) =>
+    internal IEnumerable<Service> OrphanedJobs(StateSnapshot state, NodeId self) =>
         from job in FeatureIndex.OneOffs(state)
         let owner = new NodeId(job.Spec.Labels.GetValueOrDefault(OneOffLabels.Manager, ""))
         where owner == self

@@ -34,10 +34,10 @@ internal static class TaskTargets
     public static (Service Service, ServiceTask? Model) FindService(StateSnapshot state, string text)
     {
         var tasks = Candidates(state, text).ToList();
-        var model = tasks.Where(task => task.NodeId is not null).OrderBy(task => task.Desired > TaskState.Complete)
+        var source = tasks.Where(task => task.NodeId is not null).OrderBy(task => task.Desired > TaskState.Complete)
             .ThenBy(task => task.Slot).ThenByDescending(task => task.Meta.CreatedAt).FirstOrDefault();
-        model ??= tasks.MinBy(task => task.Slot);
-        return (Lookups.Service(state, model?.ServiceId.Value ?? text), model);
+        source ??= tasks.MinBy(task => task.Slot);
+        return (Lookups.Service(state, source?.ServiceId.Value ?? text), source);
     }
 
     public static string NameOf(StateSnapshot state, ServiceTask task) =>
@@ -75,7 +75,7 @@ internal static class TaskTargets
         {
             var suffix = text[(dot + 1)..];
             if (state.ServiceNamed(text[..dot]) is { } service
-                && state.TasksOf(service.Id).Values.Where(task => IsAt(state, task, suffix)).ToList()
+                && state.TasksOf(service.Id).Values.Where(task => HasSlotOrNode(state, task, suffix)).ToList()
                     is [_, ..] tasks)
                 return tasks;
         }
@@ -107,7 +107,7 @@ internal static class TaskTargets
         };
     }
 
-    private static bool IsAt(StateSnapshot state, ServiceTask task, string suffix) =>
+    private static bool HasSlotOrNode(StateSnapshot state, ServiceTask task, string suffix) =>
         (task.Slot > 0 && task.Slot.ToString(CultureInfo.InvariantCulture) == suffix)
         || (NodeOf(state, task) is { } node
             && (node.Key == suffix || suffix.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)));

@@ -26,7 +26,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
 
-    private readonly Channel<AccessLogLineDto> _new = Channel.CreateBounded<AccessLogLineDto>(LinesPerWrite);
+    private readonly Channel<AccessLogLineDto> _live = Channel.CreateBounded<AccessLogLineDto>(LinesPerWrite);
     private readonly DateTimeOffset _startedAt = manager.Time.GetUtcNow();
 
     public async Task RunAsync(Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
@@ -34,16 +34,16 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var nodes = TrafficPoll.NodesOf(manager.State).ToDictionary(node => node.Id, node => new NodeFeed(node));
         ChannelReader<AccessLogLineDto>[] past = [.. nodes.Values.Select(feed => feed.Past.Reader)];
-        var reading = _new.Writer.CompleteAfterAsync(ReadNodesAsync(nodes, lifetime.Token));
+        var reading = _live.Writer.CompleteAfterAsync(ReadNodesAsync(nodes, lifetime.Token));
         try
         {
             await WritePastAsync(past, write, ct);
-            while (await _new.Reader.WaitToReadAsync(ct))
+            while (await _live.Reader.WaitToReadAsync(ct))
             {
-                if (request.Follow && _new.Reader.Count < LinesPerWrite / 2)
+                if (request.Follow && _live.Reader.Count < LinesPerWrite / 2)
                     await Task.Delay(SortDelay, manager.Time, ct);
                 List<AccessLogLineDto> lines = [];
-                while (lines.Count < LinesPerWrite && _new.Reader.TryRead(out var line))
+                while (lines.Count < LinesPerWrite && _live.Reader.TryRead(out var line))
                     lines.Add(line);
                 await write([.. lines.OrderBy(line => line.Time)]);
             }
@@ -125,9 +125,9 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         {
             past?.TryComplete();
         }
-        if (problem is not null && !feed.IsLost)
+        if (problem is not null && !feed.HasWarned)
             await WarnAsync(feed, problem, ct);
-        feed.IsLost = true;
+        feed.HasWarned = true;
     }
 
     /// <returns>why the log is incomplete, or null</returns>
@@ -139,11 +139,11 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         var isCaughtUp = false;
         while (await ReadFrameAsync() is { } batch)
         {
-            feed.IsLost = false;
+            feed.HasWarned = false;
             foreach (var entry in batch.Entries.Where(query.Matches))
             {
                 feed.Newest = feed.Newest > entry.Time ? feed.Newest : entry.Time;
-                var target = isCaughtUp || past is null ? _new.Writer : past;
+                var target = isCaughtUp || past is null ? _live.Writer : past;
                 await target.WriteAsync(LineOf(feed.Node, entry), ct);
             }
             isCaughtUp |= batch.IsCaughtUp; // the node has sent all its past entries
@@ -163,7 +163,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         }
     }
 
-    private ValueTask WarnAsync(NodeFeed feed, string problem, CancellationToken ct) => _new.Writer.WriteAsync(
+    private ValueTask WarnAsync(NodeFeed feed, string problem, CancellationToken ct) => _live.Writer.WriteAsync(
         new AccessLogLineDto
         {
             Time = manager.Time.GetUtcNow(),
@@ -203,6 +203,6 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         public DateTimeOffset? Newest { get; set; }
 
         /// <summary>The client has been warned, and nothing has arrived since.</summary>
-        public bool IsLost { get; set; }
+        public bool HasWarned { get; set; }
     }
 }

@@ -33,7 +33,7 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
         }).TotalReservations()!;
         if (next.NanoCpus <= old.NanoCpus && next.MemoryBytes <= old.MemoryBytes)
             return null;
-        var current = state.TasksOf(service.Id).Values.Where(TaskTable.HoldsNode).ToLookup(
+        var current = state.TasksOf(service.Id).Values.Where(TaskTable.OccupiesNode).ToLookup(
             task => task.NodeId!.Value, task => state.SpecOf(task).Template.TotalReservations() ?? new());
         long[] perNode = [.. _nodes.Select(node => TasksFitting(node, current[node.Id], next))];
         var (fitting, desired) = service.Spec.Mode.IsPerNode

@@ -25,7 +25,7 @@ internal static class VolumeDiagnosis
         foreach (var volume in state.Volumes.Values.Where(volume => users.UsersOf(volume).Any()))
             if (ProblemOf(state, view, volume) is { } finding)
                 yield return finding;
-        foreach (var finding in state.Nodes.Values.Where(node => node.IsReady).SelectMany(n => Unrecorded(state, n)))
+        foreach (var finding in state.Nodes.Values.Where(node => node.IsReady).SelectMany(n => UnknownCopies(state, n)))
             yield return finding;
     }
 
@@ -51,7 +51,7 @@ internal static class VolumeDiagnosis
     }
 
     /// <summary>Docker volumes that the cluster state lacks. They may be the newest: never advise deletion.</summary>
-    private static IEnumerable<Finding> Unrecorded(StateSnapshot state, Node node)
+    private static IEnumerable<Finding> UnknownCopies(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
         foreach (var found in node.Description.Volumes?.Volumes ?? [])

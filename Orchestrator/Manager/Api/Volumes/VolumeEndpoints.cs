@@ -102,7 +102,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var (state, name) = (manager.State, EngineNameOf(http, manager));
         var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
             .FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
-        if (new PendingReports(state, manager.Time.GetUtcNow()).Unreported is { Length: > 0 } nodes)
+        if (new PendingReports(state, manager.Time.GetUtcNow()).UnreportedNodes is { Length: > 0 } nodes)
             volume.UnreportedNodes = [.. nodes.Select(node => node.Description.Hostname)];
         return Respond.JsonAsync(http, WithBackups(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
     }

@@ -29,9 +29,9 @@ internal static class VolumeWarnings
             var path = new PathLocation(state, spec, pin);
             yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
         }
-        var isReplaced = old is null || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
+        var newTasks = old is null || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
             || !Canonical.Same(old.Spec.Template.Container, spec.Template.Container);
-        foreach (var anonymous in spec.Template.AllMounts().Where(mount => isReplaced
+        foreach (var anonymous in spec.Template.AllMounts().Where(mount => newTasks
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
             yield return $"the volume at {anonymous.Target} of service {spec.Name} has no name, so each task starts "
                 + "with an empty one: name the volume to keep its data across restarts and updates";
@@ -47,7 +47,7 @@ internal static class VolumeWarnings
                 other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
             if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
-            if (previous is null && ExcludedCopy(state, spec, name) is { } host)
+            if (previous is null && ExcludedHost(state, spec, name) is { } host)
                 yield return
                     $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
                     + "exclude: its tasks cannot use that data";
@@ -84,7 +84,7 @@ internal static class VolumeWarnings
     }
 
     /// <returns>a host that has the volume, if no allowed node has it</returns>
-    private static string? ExcludedCopy(StateSnapshot state, ServiceSpec spec, string name)
+    private static string? ExcludedHost(StateSnapshot state, ServiceSpec spec, string name)
     {
         var nodes = state.Nodes.Values.Where(node => node.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
         return nodes.Exists(node => PlacementFit.Allows(node, spec))

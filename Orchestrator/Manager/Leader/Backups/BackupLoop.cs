@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Leader.Backups;
 internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 {
     /// <summary>Each worker is a restic process on the group's node.</summary>
-    private const int MaxStepsPerGroup = 4;
+    private const int MaxGroupWorkers = 4;
 
     private static readonly TimeSpan ActiveInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ScheduleInterval = TimeSpan.FromMilliseconds(500);
@@ -22,7 +22,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
     private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
 
     private readonly WatchLoop _loop = new("backups", context.Store, context.Time, log);
-    private readonly Dictionary<string, Step> _steps = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PhaseWorker> _workers = new(StringComparer.Ordinal);
     private long _scheduledAt;
 
     private DateTimeOffset Now => context.Time.GetUtcNow();
@@ -35,9 +35,9 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         }
         finally
         {
-            foreach (var step in _steps.Values)
-                using (step.Lifetime)
-                    await step.Work;
+            foreach (var worker in _workers.Values)
+                using (worker.Lifetime)
+                    await worker.Work;
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
             foreach (var due in BackupScheduler.Decide(context.Store.Current, Now, context.Ids.Next))
                 await _loop.TryProposeAsync(context.Proposer, due, ct);
         }
-        var changes = BackupPlanner.Decide(context.Store.Current, Now, _steps.ContainsKey);
+        var changes = BackupPlanner.Decide(context.Store.Current, Now, _workers.ContainsKey);
         var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
         if (await SuperviseAsync(ct) || hasAdvanced)
             return new(hasAdvanced ? TimeSpan.Zero : ActiveInterval);
@@ -70,21 +70,21 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
     private async Task<bool> SuperviseAsync(CancellationToken ct)
     {
         var runs = context.Store.Current.All(StoredKinds.BackupRuns);
-        foreach (var (id, step) in _steps.ToArray())
-            if (step.Work.IsCompleted)
+        foreach (var (id, worker) in _workers.ToArray())
+            if (worker.Work.IsCompleted)
             {
-                step.Lifetime.Dispose();
-                _steps.Remove(id);
+                worker.Lifetime.Dispose();
+                _workers.Remove(id);
             }
             else if (runs.GetValueOrDefault(id) is not { Error.Length: 0 })
-                await step.Lifetime.CancelAsync();
-        foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_steps.ContainsKey(run.Id)))
+                await worker.Lifetime.CancelAsync();
+        foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_workers.ContainsKey(run.Id)))
         {
             if (run.Group.Length > 0
-                && _steps.Keys.Count(id => runs.GetValueOrDefault(id)?.Group == run.Group) >= MaxStepsPerGroup)
+                && _workers.Keys.Count(id => runs.GetValueOrDefault(id)?.Group == run.Group) >= MaxGroupWorkers)
                 continue;
             var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            _steps[run.Id] = new Step(lifetime, WorkAsync(run, lifetime.Token));
+            _workers[run.Id] = new PhaseWorker(lifetime, WorkAsync(run, lifetime.Token));
         }
         return runs.Values.Any(run => !run.IsFinished);
     }
@@ -117,5 +117,5 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
     [LoggerMessage(LogLevel.Error, "a step of the backup or restore of {Subject} failed")]
     private static partial void LogFailed(ILogger log, string subject, Exception e);
 
-    private sealed record Step(CancellationTokenSource Lifetime, Task Work);
+    private sealed record PhaseWorker(CancellationTokenSource Lifetime, Task Work);
 }

@@ -36,13 +36,13 @@ internal sealed class BackupStep(
         try
         {
             if (request.Operation == ResticOperation.RestoreStream)
-                return await Command(run.Settings).ImportAsync((sink, token) => Send(null, sink, token), ct);
+                return await DumpOf(run.Settings).ImportAsync((sink, token) => Send(null, sink, token), ct);
             if (request.Operation != ResticOperation.BackUpStream)
                 return await Send(null, null, ct);
             if (run.IsCluster)
                 return await Send(WriteClusterAsync, null, ct);
             // A database dump. With UndoSettings, it saves the data before a restore overwrites it, and may fail.
-            var dump = Command(call.UndoSettings ?? run.Settings);
+            var dump = DumpOf(call.UndoSettings ?? run.Settings);
             return dump.WithErrorOutput(await Send(dump.ExportAsync, null, ct));
         }
         catch (StorageException e) when (call.UndoSettings is not null)
@@ -57,7 +57,7 @@ internal sealed class BackupStep(
                 .RunAsync(run.NodeId ?? context.Self, request, token);
     }
 
-    private DumpCommand Command(BackupSettings settings) => new(
+    private DumpCommand DumpOf(BackupSettings settings) => new(
         context.Streams, CommandTargets.Find(state, run with { Settings = settings }, _plan.Copy), settings.Command);
 
     private async Task WriteClusterAsync(ResticExchange.Sink output, CancellationToken ct)

@@ -48,7 +48,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         }
         catch (Exception e) when (e is NodeStreamException or IOException)
         {
-            await UpdateAsync(latest => latest with { Waiting = OnNode(run, e.Message) }, ct);
+            await UpdateAsync(latest => latest with { Waiting = WithNodeName(run, e.Message) }, ct);
             await Task.Delay(RetryDelay, context.Time, ct);
         }
     }
@@ -57,7 +57,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     public static string Sanitize(string text) =>
         string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
 
-    private string OnNode(BackupRun run, string message) =>
+    private string WithNodeName(BackupRun run, string message) =>
         context.Store.Current.Node(run.NodeId ?? context.Self) is { } node
             ? Sanitize($"node {node.Description.Hostname}: {message}")
             : "the node was removed";
@@ -70,7 +70,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         {
             var result = await ExecuteAsync(run, ct);
             if (!result.IsLocked || context.Time.GetElapsedTime(start) + delay > limit)
-                return result.Error.Length > 0 ? result with { Error = OnNode(run, result.Error) } : result;
+                return result.Error.Length > 0 ? result with { Error = WithNodeName(run, result.Error) } : result;
             await UpdateAsync(latest => latest with { Waiting = "the repository is locked" }, ct);
             await Task.Delay(delay, context.Time, ct);
         }

@@ -60,7 +60,7 @@ internal sealed partial class AcmeWork(
         // The CA has lost the account. The next attempt registers the key again.
         if (error.Type == "accountDoesNotExist" && StoredAccount is { } stored)
             await context.ProposeAsync([Change.Update(stored with { Url = "" })], ct);
-        var hint = error.IsValidation ? await CheckAsync(row.Host, ct) : null;
+        var hint = error.IsValidation ? await SelfCheckAsync(row.Host, ct) : null;
         await UpdateAsync(row.Host, stored => CertificateRows.Failed(stored, error, hint, settings, context.Now), ct);
         return error.Message;
     }
@@ -87,7 +87,7 @@ internal sealed partial class AcmeWork(
     /// <summary>Ends the backoff if the domain now leads to the gateway.</summary>
     public async Task RecheckAsync(DomainCertificate row, CancellationToken ct)
     {
-        if (await CheckAsync(row.Host, ct) is null)
+        if (await SelfCheckAsync(row.Host, ct) is null)
             await UpdateAsync(row.Host, stored => stored.Failure is { IsUnreachable: true } failure
                 ? stored with { Failure = failure with { RetryAt = context.Now, IsUnreachable = false } }
                 : null, ct);
@@ -221,11 +221,11 @@ internal sealed partial class AcmeWork(
     private async Task WaitForGatewayAsync(string host, CancellationToken ct)
     {
         var until = context.Now + SelfCheckTimeout;
-        while (await CheckAsync(host, ct) is not null && context.Now < until)
+        while (await SelfCheckAsync(host, ct) is not null && context.Now < until)
             await Task.Delay(SelfCheckPeriod, context.Time, ct);
     }
 
-    private Task<string?> CheckAsync(string host, CancellationToken ct) => context.CheckChallenge(
+    private Task<string?> SelfCheckAsync(string host, CancellationToken ct) => context.CheckChallenge(
         host, account.Thumbprint,
         [
             .. context.Store.Current.Nodes.Values

@@ -18,7 +18,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(10);
 
-    private static readonly StoredKind[] DemandKinds =
+    private static readonly StoredKind[] InputKinds =
         [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
 
     private static readonly TableSet PlanTables =
@@ -50,7 +50,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     {
         jobs.Collect();
         var state = context.Store.Current;
-        if (_demands is null || ChangesDemand(state))
+        if (_demands is null || AffectsDemands(state))
             _demands = CertificateDemand.Of(state);
         _state = state;
         var plan = new CertificatePlan(state, _demands, context.Now);
@@ -104,20 +104,20 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     private bool NeedsStep(StateChange change)
     {
         var state = context.Store.Current; // the change's snapshot may be older than the last step's
-        if (PlanTables.IsAffectedBy(change) || ChangesDemand(state))
+        if (PlanTables.IsAffectedBy(change) || AffectsDemands(state))
             return true;
         _state = state; // an old snapshot would keep its tasks in memory
         return false;
     }
 
-    private bool ChangesDemand(StateSnapshot state)
+    private bool AffectsDemands(StateSnapshot state)
     {
         var hasRoutes = RouteIndex.HasRoutes(_state) || RouteIndex.HasRoutes(state);
-        return DemandKinds.Where(kind => hasRoutes || kind.Table != Table.Services)
-            .SelectMany(kind => kind.ChangedKeys(_state, state)).Any(key => ChangesDemand(key, state));
+        return InputKinds.Where(kind => hasRoutes || kind.Table != Table.Services)
+            .SelectMany(kind => kind.ChangedKeys(_state, state)).Any(key => AffectsDemands(key, state));
     }
 
-    private bool ChangesDemand(ChangedKey key, StateSnapshot state)
+    private bool AffectsDemands(ChangedKey key, StateSnapshot state)
     {
         if (key.Table != Table.Services)
             return key.Table == Table.AcmeSettings || (key.Table == Table.Secrets && _demands is not { Count: 0 });

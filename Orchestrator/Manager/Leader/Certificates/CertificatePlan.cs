@@ -18,7 +18,7 @@ internal sealed class CertificatePlan
     public const int MaxUnused = 500;
 
     /// <summary>Attempts of a due renewal in one window that do not wait for the namespace's limit.</summary>
-    private const int FreeRenewalAttempts = 5;
+    private const int ExemptRenewalAttempts = 5;
 
     /// <summary>No early retry follows this many orders in an hour: Let's Encrypt allows five failures.</summary>
     private const int MaxAttemptsPerHour = 4;
@@ -48,11 +48,11 @@ internal sealed class CertificatePlan
             else if (next != old)
                 Update(next);
             else
-                AddWork(old);
+                AddDueWork(old);
         }
         var unusedRows = rows.Values.Where(row => !demands.ContainsKey(row.Host));
         foreach (var unused in unusedRows.GroupBy(row => Exists(row.Namespace) ? row.Namespace : null))
-            Retire(unused, hasNamespace: unused.Key is not null);
+            KeepOrDelete(unused, hasNamespace: unused.Key is not null);
 
         bool Exists(string ns) => ns.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(ns);
     }
@@ -76,7 +76,7 @@ internal sealed class CertificatePlan
     /// <summary>When the plan changes even without a state change; null for never.</summary>
     public DateTimeOffset? DueAt { get; private set; }
 
-    private void AddWork(DomainCertificate row)
+    private void AddDueWork(DomainCertificate row)
     {
         if (row.Source == CertificateSource.Internal)
             AddInternalWork(row);
@@ -132,7 +132,7 @@ internal sealed class CertificatePlan
         }
         var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
         if (_attempts[row.Namespace] < limit || row.Order is not null // an open order is continued
-            || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < FreeRenewalAttempts))
+            || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < ExemptRenewalAttempts))
         {
             _orders.Add(row);
             return;
@@ -146,7 +146,7 @@ internal sealed class CertificatePlan
     private bool IsRenewal(DomainCertificate row) =>
         row.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
 
-    private void Retire(IEnumerable<DomainCertificate> rows, bool hasNamespace)
+    private void KeepOrDelete(IEnumerable<DomainCertificate> rows, bool hasNamespace)
     {
         var kept = 0;
         // ACME certificates are the hardest to replace, so they are kept first.

@@ -112,7 +112,7 @@ internal static class CertificateRows
         // A certificate that is about to expire gets several more attempts.
         if (row.Current?.NotAfter - now is { } left && left > -UrgentAfterExpiry)
             delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, MinCappedBackoff) : MaxCappedBackoff);
-        var demanded = error.IsRateLimit ? Min(retryAfter, MaxRateLimit) : TimeSpan.Zero;
+        var rateLimitDelay = error.IsRateLimit ? Min(retryAfter, MaxRateLimit) : TimeSpan.Zero;
         return row with
         {
             Order = error.IsTransient && row.Order is { Failures: < MaxOrderFailures - 1 } order
@@ -123,8 +123,8 @@ internal static class CertificateRows
                 Error = hint is null ? error.Message : $"{hint}; {error.Message}",
                 At = now,
                 Count = count,
-                RetryAt = now + Max(delay, demanded),
-                IsRateLimited = demanded > TimeSpan.Zero,
+                RetryAt = now + Max(delay, rateLimitDelay),
+                IsRateLimited = rateLimitDelay > TimeSpan.Zero,
                 IsUnreachable = hint is not null,
                 SettingsVersion = settings.Meta.Version,
             },

@@ -14,12 +14,12 @@ namespace Orchestrator.Manager.Leader.Images;
 internal sealed partial class ImageLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
-    private const int MaxPerKind = 4;
+    private const int MaxJobsPerKind = 4;
     private const int MaxSources = 3;
 
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan CopyPause = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan SlowPause = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CopyBackoff = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SlowBackoff = TimeSpan.FromMinutes(1);
 
     /// <summary>Leaves time to deploy an image after pushing it.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(10);
@@ -80,7 +80,7 @@ internal sealed partial class ImageLoop(
         {
             var running = jobs.Count(pair => pair.Key.IsCopy == kind.Key && !pair.Value.Work.IsCompleted);
             var due = kind.Where(job => !jobs.TryGetValue(job, out var last) || IsDue(job, last))
-                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxPerKind - running).ToList();
+                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxJobsPerKind - running).ToList();
             foreach (var job in due)
             {
                 var attempt = jobs[job] = new Attempt();
@@ -90,15 +90,15 @@ internal sealed partial class ImageLoop(
     }
 
     private bool IsDue(Job job, Attempt last) =>
-        last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.Pause;
+        last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.RetryDelay;
 
     private static IEnumerable<Job> JobsOf(StateSnapshot state) =>
-        ImageCatalog.Missing(state).Select(need => new Job(need.Node, need.Image)) // pushed images that tasks await
+        ImageCatalog.AwaitedByTasks(state).Select(need => new Job(need.Node, need.Image)) // pushed images that tasks await
             .Concat(state.Nodes.Values.Where(node => node.IsReady).SelectMany(
                 node => PeerImage.RequestedBy(node.Description), // images that the node cannot pull
                 (node, request) => new Job(node.Id, request.Image, request.Service)))
-            .Concat(ImageCatalog.Spares(state).Concat(ImageCatalog.Lost(state)).Except(ImageCatalog.Missing(state))
-                .Select(need => new Job(need.Node, need.Image) { IsSpare = true })) // pushed; at most one copy left
+            .Concat(ImageCatalog.NeededSpareCopies(state).Concat(ImageCatalog.NeededRestores(state)).Except(ImageCatalog.AwaitedByTasks(state))
+                .Select(need => new Job(need.Node, need.Image) { IsRedundant = true })) // pushed; at most one copy left
             .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
@@ -229,8 +229,8 @@ internal sealed partial class ImageLoop(
         public bool IsCopy => Image.Length > 0;
 
         /// <summary>The copy is only for redundancy: no task waits for it.</summary>
-        public bool IsSpare { get; init; }
+        public bool IsRedundant { get; init; }
 
-        public TimeSpan Pause => IsCopy && !IsSpare ? CopyPause : SlowPause;
+        public TimeSpan RetryDelay => IsCopy && !IsRedundant ? CopyBackoff : SlowBackoff;
     }
 }

@@ -12,7 +12,7 @@ internal sealed class CanaryLoop(
     private static readonly NextStep Idle = new(OnChange: new TableSet(Table.Services).IsAffectedBy);
 
     private readonly WatchLoop _loop = new("canaries", store, time, log) { Debounce = TimeSpan.FromMilliseconds(250) };
-    private Dictionary<UpdateKey, CanaryEvidence> _evidence = [];
+    private Dictionary<UpdateKey, CanaryEvidence> _observed = [];
 
     public Task RunAsync(CancellationToken ct) => _loop.RunAsync(async token =>
     {
@@ -26,24 +26,24 @@ internal sealed class CanaryLoop(
     internal async Task<bool> StepAsync(CancellationToken ct)
     {
         var state = store.Current;
-        _evidence = FeatureIndex.WithCanary(state).Where(service => IsAnalyzed(state, service)).Select(UpdateKey.Of)
-            .ToDictionary(key => key, key => _evidence.GetValueOrDefault(key) ?? new CanaryEvidence(time.GetUtcNow()));
-        if (_evidence.Count == 0)
+        _observed = FeatureIndex.WithCanary(state).Where(service => IsAnalyzed(state, service)).Select(UpdateKey.Of)
+            .ToDictionary(key => key, key => _observed.GetValueOrDefault(key) ?? new CanaryEvidence(time.GetUtcNow()));
+        if (_observed.Count == 0)
             return false;
         var (poll, polledAt) = (new Dictionary<NodeId, NodeTraffic>(), time.GetUtcNow());
-        var request = new TrafficStreamRequest { AttemptsOf = [.. _evidence.Keys.Select(key => key.Service)] };
+        var request = new TrafficStreamRequest { AttemptsOf = [.. _observed.Keys.Select(key => key.Service)] };
         await TrafficPoll.RunAsync(state, streams, request, (node, traffic) =>
         {
             if (!node.IsDown)
                 poll[node.Id] = traffic;
         }, time, ct);
-        foreach (var (key, before) in _evidence.ToArray())
+        foreach (var (key, before) in _observed.ToArray())
         {
             var latest = store.Current;
             if (latest.Service(key.Service) is not { } service || !IsAnalyzed(latest, service)
                 || UpdateKey.Of(service) != key)
                 continue;
-            var evidence = _evidence[key] = before.With(latest, service, poll, polledAt);
+            var evidence = _observed[key] = before.With(latest, service, poll, polledAt);
             await _loop.TryProposeAsync(
                 proposer, CanaryAnalysis.Decide(latest, service, evidence, time.GetUtcNow()), ct);
         }

@@ -52,10 +52,10 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     private async Task RunAsync(INodeStreams streams, TransferEnd source, TransferEnd target)
     {
-        await GuardAsync(source, async () =>
+        await TryAsync(source, async () =>
         {
             await using var sender = await streams.OpenAsync(source.Node, source.Request, _lifetime.Token);
-            await GuardAsync(target, async () =>
+            await TryAsync(target, async () =>
             {
                 await using var receiver = await streams.OpenAsync(target.Node, target.Request, _lifetime.Token);
                 await RunStepsAsync(new(source, sender), new(target, receiver));
@@ -66,7 +66,7 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     private async Task RunStepsAsync(Peer sender, Peer receiver)
     {
-        var size = await RelayAsync(sender, receiver);
+        var sizeFrame = await RelayAsync(sender, receiver);
         Change(status => status with { TotalBytes = status.Bytes, Bytes = 0 });
         while (!_lifetime.IsCancellationRequested)
         {
@@ -74,7 +74,7 @@ internal sealed class TransferRelay : IAsyncDisposable
             _stepEnded();
             var command = await _commands.Reader.ReadAsync(_lifetime.Token);
             var peer = command == VolumeFrameKind.Start ? receiver : sender;
-            await WriteAsync(peer, size with { Kind = command });
+            await WriteAsync(peer, sizeFrame with { Kind = command });
             await RelayAsync(sender, receiver);
         }
     }
@@ -93,7 +93,7 @@ internal sealed class TransferRelay : IAsyncDisposable
         return last;
     }
 
-    private Task PumpAsync(Peer from, Peer to, Action<VolumeTransferFrame> report) => GuardAsync(from.End, async () =>
+    private Task PumpAsync(Peer from, Peer to, Action<VolumeTransferFrame> report) => TryAsync(from.End, async () =>
     {
         for (var isDone = false; !isDone;)
         {
@@ -101,7 +101,7 @@ internal sealed class TransferRelay : IAsyncDisposable
             Change(status => status with { ActiveAt = _clock.GetUtcNow() });
             isDone = frame.Kind is not (VolumeFrameKind.Data or VolumeFrameKind.Progress);
             if (frame.Kind == VolumeFrameKind.Data)
-                await GuardAsync(
+                await TryAsync(
                     to.End, () => to.Stream.WriteAsync(from.Frames.TakeEncodedData(), _lifetime.Token).AsTask());
             else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
                 report(frame);
@@ -112,9 +112,9 @@ internal sealed class TransferRelay : IAsyncDisposable
     });
 
     private Task WriteAsync(Peer to, VolumeTransferFrame frame) =>
-        GuardAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
+        TryAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
 
-    private async Task GuardAsync(TransferEnd end, Func<Task> run)
+    private async Task TryAsync(TransferEnd end, Func<Task> run)
     {
         try
         {

@@ -37,7 +37,7 @@ internal sealed class VolumeMoveLoop(
     {
         try
         {
-            await Loop.RunAsync(StepAllAsync, ct);
+            await Loop.RunAsync(ReconcileAsync, ct);
         }
         finally
         {
@@ -46,11 +46,11 @@ internal sealed class VolumeMoveLoop(
         }
     }
 
-    private async Task<NextStep> StepAllAsync(CancellationToken ct)
+    private async Task<NextStep> ReconcileAsync(CancellationToken ct)
     {
         if (_signalled.IsCompleted)
             _signalled = _stepEnded.WaitAsync(ct);
-        var hasActed = await ActAsync(ct);
+        var hasActed = await AdvanceMovesAsync(ct);
         var moves = MoveRecords.AllIn(store.Current).ToList();
         if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
             return new(DowntimeInterval, OnEnd: [_signalled]);
@@ -77,11 +77,11 @@ internal sealed class VolumeMoveLoop(
             Namespace = service.Namespace,
         };
 
-    private async Task<bool> ActAsync(CancellationToken ct)
+    private async Task<bool> AdvanceMovesAsync(CancellationToken ct)
     {
         var hasActed = false;
         foreach (var id in MoveRecords.AllIn(store.Current).Select(move => move.Id))
-            hasActed |= await StepAsync(id, ct);
+            hasActed |= await AdvanceMoveAsync(id, ct);
         if (store.Current is { Format: >= Formats.Pods, Volumes.IsEmpty: false } state)
             foreach (var id in state.VolumesByNode.Keys)
             {
@@ -96,7 +96,7 @@ internal sealed class VolumeMoveLoop(
         return hasActed;
     }
 
-    private async Task<bool> StepAsync(string id, CancellationToken ct)
+    private async Task<bool> AdvanceMoveAsync(string id, CancellationToken ct)
     {
         var (state, transfer) = (store.Current, _transfers.GetValueOrDefault(id));
         if (state.All(StoredKinds.VolumeMoves).GetValueOrDefault(id) is not { } move)

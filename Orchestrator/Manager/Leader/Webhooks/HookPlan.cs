@@ -46,7 +46,7 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     public static HookProbing Resuming(HookProgress stored) =>
         new() { IsThrottled = stored.Blocking?.Status is 429 or 503 };
 
-    public HookProbing After(HookSend send, HookResult result, DateTimeOffset now) => send.Reason switch
+    public HookProbing AfterAttempt(HookSend send, HookResult result, DateTimeOffset now) => send.Reason switch
     {
         HookReason.Next or HookReason.Probe when result.IsAccepted => default,
         // Without a probe to send, the blocking event itself is retried on the probes' schedule.
@@ -96,10 +96,10 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     private const int MaxHistory = 20;
 
     /// <summary>Objects that can be deferred. Each adds about 130 bytes to every write of the webhook.</summary>
-    private const int MaxAside = 1000;
+    private const int MaxDeferred = 1000;
 
     /// <summary>From this count on, deferred events expire sooner, to make room for others.</summary>
-    private const int ManyAside = MaxAside / 2;
+    private const int ManyDeferred = MaxDeferred / 2;
 
     /// <summary>
     /// Attempts for one event before probing with others. One attempt suffices while objects are deferred, because
@@ -109,7 +109,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
 
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
 
-    /// <summary>Applies to deferred events from <see cref="ManyAside"/> on.</summary>
+    /// <summary>Applies to deferred events from <see cref="ManyDeferred"/> on.</summary>
     private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromHours(1);
@@ -129,13 +129,13 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
                 return Send(progress, HookReason.Again, requested);
             else
                 progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
-        var isStuck = progress.Blocking?.NextAttempt > now;
-        if (!isStuck)
+        var isInBackoff = progress.Blocking?.NextAttempt > now;
+        if (!isInBackoff)
         {
             if (log.LastDropped.IsAfter(progress.Cursor))
                 return Send(progress, HookReason.Next, Gap());
             foreach (var item in log.After(progress.Cursor))
-                if (IsBlocked(progress.Deferred, item) || !matches(item))
+                if (IsDeferred(progress.Deferred, item) || !matches(item))
                     progress = progress with { Cursor = item.Cursor };
                 else
                     return Send(progress, HookReason.Next, item);
@@ -148,17 +148,17 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
             if (!probing.IsThrottled) // retry early, because a probe needs a fresh rejection
                 return Send(progress, HookReason.Next, log.Find(progress.Blocking!.Cursor)!);
         }
-        return NextAside(progress, isStuck && probing.NextTry > now ? probing.NextTry : null, now);
+        return NextDeferred(progress, isInBackoff && probing.NextTry > now ? probing.NextTry : null, now);
     }
 
     /// <summary>Deferred events come last, because each may take a full response timeout.</summary>
-    private HookStep NextAside(HookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
+    private HookStep NextDeferred(HookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
     {
         while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
             if (log.Find(due.Cursor) is { } waiting)
                 return Send(progress, HookReason.Aside, waiting);
             else
-                progress = AddToHistory(AdvanceAside(progress, due, now), due with
+                progress = AddToHistory(AdvanceDeferred(progress, due, now), due with
                 {
                     Outcome = HookOutcome.GivenUp, NextAttempt = null,
                     Error = $"the event is no longer retained; {due.Error}",
@@ -167,13 +167,13 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     }
 
     /// <param name="random">a random number in [0, 1)</param>
-    public HookProgress After(
+    public HookProgress AfterAttempt(
         HookProgress progress, HookSend send, HookResult result, DateTimeOffset now, double random)
     {
         var cursor = send.Event.Cursor;
-        var stuck = IsSame(progress.Blocking, send.Event) ? progress.Blocking : null;
-        var before = send.Reason == HookReason.Aside ? progress.Deferred.First(one => one.Cursor == cursor) : stuck;
-        var isCrowded = send.Reason == HookReason.Aside && progress.Deferred.Length >= ManyAside;
+        var blocking = IsSame(progress.Blocking, send.Event) ? progress.Blocking : null;
+        var before = send.Reason == HookReason.Aside ? progress.Deferred.First(one => one.Cursor == cursor) : blocking;
+        var isCrowded = send.Reason == HookReason.Aside && progress.Deferred.Length >= ManyDeferred;
         var attempt = RecordAttempt(before, send, result, now, isCrowded ? ShortRetryPeriod : RetryPeriod, random);
         var isFinal = attempt.Outcome != HookOutcome.Waiting;
         return send.Reason switch
@@ -181,10 +181,10 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
             HookReason.Again =>
                 AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
             HookReason.Aside => isFinal
-                ? AddToHistory(AdvanceAside(progress, before!, now), attempt)
+                ? AddToHistory(AdvanceDeferred(progress, before!, now), attempt)
                 : progress with { Deferred = progress.Deferred.Replace(before!, attempt) },
             HookReason.Probe when !result.IsAccepted => progress,
-            HookReason.Probe => AddToHistory(SetAside(progress, cursor, now), attempt),
+            HookReason.Probe => AddToHistory(Defer(progress, cursor, now), attempt),
             HookReason.Next => isFinal
                 ? AddToHistory(progress with { Cursor = cursor, Blocking = null }, attempt)
                 : progress with { Blocking = attempt },
@@ -214,8 +214,8 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     private static bool IsSame(HookDelivery? before, ClusterEvent item) => before is not null
         && (IsGap(item) ? before.Event == NameOf(item) : before.Cursor == item.Cursor);
 
-    private static bool IsBlocked(ImmutableArray<HookDelivery> aside, ClusterEvent item) =>
-        aside.Any(first => first.Subject == item.Subject);
+    private static bool IsDeferred(ImmutableArray<HookDelivery> deferred, ClusterEvent item) =>
+        deferred.Any(first => first.Subject == item.Subject);
 
     /// <summary>
     /// Picks the first event of another object. A receiver may reject all events of one type, and those come in bursts.
@@ -224,13 +224,13 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     private ClusterEvent? ProbeOf(HookProgress progress, int tries)
     {
         var needed = progress.Deferred.IsEmpty ? TriesBeforeProbe : 1;
-        if (progress.Blocking is not { } stuck || stuck.Attempts < needed
-            || progress.Deferred.Length >= MaxAside || log.Find(stuck.Cursor) is null)
+        if (progress.Blocking is not { } blocking || blocking.Attempts < needed
+            || progress.Deferred.Length >= MaxDeferred || log.Find(blocking.Cursor) is null)
             return null;
-        var known = progress.Deferred.Select(item => item.Subject).Append(stuck.Subject)
+        var known = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
             .ToHashSet(StringComparer.Ordinal);
         var others = new List<ClusterEvent>();
-        foreach (var item in log.After(stuck.Cursor))
+        foreach (var item in log.After(blocking.Cursor))
             if (!known.Contains(item.Subject) && matches(item))
             {
                 known.Add(item.Subject);
@@ -241,31 +241,31 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         var (round, parity) = Math.DivRem(tries, 2);
         return parity == 0
             ? others[round % others.Count]
-            : others.FindLast(item => NameOf(item) != stuck.Event) ?? others[^1];
+            : others.FindLast(item => NameOf(item) != blocking.Event) ?? others[^1];
     }
 
     /// <summary>
     /// After a successful probe, defers the blocking event and the events that the probe skipped. If the limit is
     /// reached, the cursor stops there, and the probe's event is later sent again in order.
     /// </summary>
-    private HookProgress SetAside(HookProgress progress, EventCursor accepted, DateTimeOffset now)
+    private HookProgress Defer(HookProgress progress, EventCursor accepted, DateTimeOffset now)
     {
-        var (aside, done) = (progress.Deferred.Add(progress.Blocking!), progress.Blocking!.Cursor);
+        var (deferred, done) = (progress.Deferred.Add(progress.Blocking!), progress.Blocking!.Cursor);
         foreach (var item in log.After(done).TakeWhile(item => !item.Cursor.IsAfter(accepted)))
         {
-            if (item.Cursor != accepted && matches(item) && !IsBlocked(aside, item))
+            if (item.Cursor != accepted && matches(item) && !IsDeferred(deferred, item))
             {
-                if (aside.Length == MaxAside)
+                if (deferred.Length == MaxDeferred)
                     break;
-                aside = aside.Add(Due(item, now));
+                deferred = deferred.Add(Due(item, now));
             }
             done = item.Cursor;
         }
-        return progress with { Cursor = done, Blocking = null, Deferred = aside };
+        return progress with { Cursor = done, Blocking = null, Deferred = deferred };
     }
 
     /// <summary>Advances a deferred object to its next event, or removes it if none is left.</summary>
-    private HookProgress AdvanceAside(HookProgress progress, HookDelivery first, DateTimeOffset now)
+    private HookProgress AdvanceDeferred(HookProgress progress, HookDelivery first, DateTimeOffset now)
     {
         var next = log.After(first.Cursor).TakeWhile(item => !item.Cursor.IsAfter(progress.Cursor))
             .FirstOrDefault(item => item.Subject == first.Subject && matches(item));

@@ -23,7 +23,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     // Separate pools: a restricted webhook must not reuse a connection to a local address.
-    private readonly HttpMessageInvoker _external = CreateClient(name => ResolveAsync(name, managers));
+    private readonly HttpMessageInvoker _restricted = CreateClient(name => ResolveAsync(name, managers));
     private readonly HttpMessageInvoker _unrestricted = CreateClient(name => Dns.GetHostAddressesAsync(name));
 
     public static HookSender ForGroup(RaftNode node, TimeProvider time) => new(
@@ -75,7 +75,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
 
     public void Dispose()
     {
-        _external.Dispose();
+        _restricted.Dispose();
         _unrestricted.Dispose();
     }
 
@@ -86,7 +86,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
             using var request = RequestOf(hook, message);
             try
             {
-                return await (hook.AllowsLocal ? _unrestricted : _external).SendAsync(request, ct);
+                return await (hook.AllowsLocal ? _unrestricted : _restricted).SendAsync(request, ct);
             }
             catch (HttpRequestException e) when (isFirst
                 && e.HttpRequestError is HttpRequestError.Unknown or HttpRequestError.ResponseEnded)

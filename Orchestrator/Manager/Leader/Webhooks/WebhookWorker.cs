@@ -25,23 +25,23 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
 
     private readonly HookChannel _channel = new(context);
     private Hook? _hook;
-    private EventLog? _seen;
+    private EventLog? _seenEvents;
     private HookProbing _probing;
-    private bool _isUnwritten;
+    private bool _hasUnsavedProgress;
 
     /// <summary>When the next batch is due even without new events; null: never.</summary>
     public DateTimeOffset? Due { get; private set; }
 
     public bool HasWork(Hook stored, StateSnapshot state) => _hook?.Meta.Version != stored.Meta.Version
-        || !ReferenceEquals(_seen, state.Events) || Due <= context.Time.GetUtcNow();
+        || !ReferenceEquals(_seenEvents, state.Events) || Due <= context.Time.GetUtcNow();
 
     /// <exception cref="ProposalException">the Raft log is shutting down</exception>
     public async Task RunBatchAsync(Hook stored, StateSnapshot state, CancellationToken ct)
     {
         // Keep the unwritten progress, unless the webhook was modified in the meantime.
         if (_hook?.Meta.Version != stored.Meta.Version)
-            (_hook, _probing, _isUnwritten) = (stored, HookProbing.Resuming(stored.Progress), false);
-        _seen = state.Events;
+            (_hook, _probing, _hasUnsavedProgress) = (stored, HookProbing.Resuming(stored.Progress), false);
+        _seenEvents = state.Events;
         _probing = _probing with { FollowsRejection = false };
         var plan = new HookPlan(state.Events, HookChannel.FilterOf(stored));
         var begin = context.Time.GetTimestamp();
@@ -53,12 +53,12 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
             if (step.Send is not { } send)
                 break;
             Due = context.Time.GetUtcNow();
-            var isOver = sent >= MaxBatchSize || context.Time.GetElapsedTime(begin) > MaxBatchTime;
-            if (isOver && send.Reason != HookReason.Probe) // a probe must directly follow the rejected attempt
+            var isBatchOver = sent >= MaxBatchSize || context.Time.GetElapsedTime(begin) > MaxBatchTime;
+            if (isBatchOver && send.Reason != HookReason.Probe) // a probe must directly follow the rejected attempt
                 break;
             await SendAsync(plan, send, state.Cluster!.Id, ct);
         }
-        if (_isUnwritten || plan.LagsTooFar(stored.Progress))
+        if (_hasUnsavedProgress || plan.LagsTooFar(stored.Progress))
             await WriteAsync(_hook, ct);
     }
 
@@ -69,9 +69,9 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
     {
         var result = await _channel.SendAsync(_hook!, send.Event, cluster, ct);
         var now = context.Time.GetUtcNow();
-        _probing = _probing.After(send, result, now);
-        var progress = plan.After(_hook!.Progress, send, result, now, context.Randomness.Next());
-        _isUnwritten |= !ReferenceEquals(progress, _hook.Progress); // a failed probe changes nothing
+        _probing = _probing.AfterAttempt(send, result, now);
+        var progress = plan.AfterAttempt(_hook!.Progress, send, result, now, context.Randomness.Next());
+        _hasUnsavedProgress |= !ReferenceEquals(progress, _hook.Progress); // a failed probe changes nothing
         _hook = _hook with { Progress = progress };
     }
 
@@ -82,7 +82,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
             var applied = await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(hook)), ct);
             // A rejection means that the webhook was modified or removed; the stored version wins.
             _hook = applied.Accepted ? hook with { Meta = hook.Meta with { Version = applied.Index } } : null;
-            _isUnwritten = false;
+            _hasUnsavedProgress = false;
         }
         catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
         {

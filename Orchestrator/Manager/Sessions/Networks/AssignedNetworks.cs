@@ -29,7 +29,7 @@ internal static class AssignedNetworks
     private static AssignedNetwork? Of(
         ServiceTask task, NetworkAttachment joined, bool publishes, StateSnapshot state)
     {
-        if (RouteTable.RowOf(state.Network(new NetworkId(joined.Network))) is not { } network)
+        if (RouteTable.ToRouted(state.Network(new NetworkId(joined.Network))) is not { } network)
             return null;
         var address = task.Addresses.FirstOrDefault(known => known.Network == network.Id);
         return new AssignedNetwork

@@ -65,16 +65,16 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
         foreach (var id in changed)
         {
             if (before.Routes.Services.GetValueOrDefault(id)?.Service is not
-                { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes } sent)
+                { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes } oldOwner)
                 continue;
-            var service = state.Service(sent.Id);
-            var own = (service is null ? [] : GatewayOptions.RoutesOf(RouteTakeovers.Served(state, service)))
+            var service = state.Service(oldOwner.Id);
+            var ownRoutes = (service is null ? [] : GatewayOptions.RoutesOf(RouteTakeovers.ServedSpec(state, service)))
                 .Select(GatewayOptions.NameOf).ToHashSet();
-            var hasNewRoute = !own.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
-            foreach (var route in routes.ExceptBy(own, GatewayOptions.NameOf))
+            var hasNewRoute = !ownRoutes.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
+            foreach (var route in routes.ExceptBy(ownRoutes, GatewayOptions.NameOf))
             {
                 var owner = index.OwnerOf(route.Host, route.Path);
-                yield return new Move(sent, owner, owner is null && service is not null && !hasNewRoute);
+                yield return new Move(oldOwner, owner, owner is null && service is not null && !hasNewRoute);
             }
         }
     }

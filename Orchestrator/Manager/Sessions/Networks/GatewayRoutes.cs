@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// <summary>The settings and TLS certificates for all ingress proxies, updated incrementally. Pure.</summary>
 internal sealed record GatewayRoutes
 {
-    private const string AnyDomain = "domain ";
+    private const string AnyDomainKey = "domain ";
 
     public static GatewayRoutes None { get; } = new();
 
@@ -30,7 +30,7 @@ internal sealed record GatewayRoutes
     public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
         http is not { Routes.IsEmpty: false } ? [] :
         [
-            AnyDomain,
+            AnyDomainKey,
             .. http.Routes.Select(route => HostKey(route.Host)).Distinct(StringComparer.Ordinal),
             .. GatewayOptions.SecretsOf(service.Spec).Select(name => SecretKey(service.Namespace, name)),
         ];
@@ -41,7 +41,7 @@ internal sealed record GatewayRoutes
         if (Dependents.IsEmpty)
             return [];
         if (!ReferenceEquals(CertificateSources.SettingsOf(before), CertificateSources.SettingsOf(after)))
-            return DependentsOf(AnyDomain);
+            return DependentsOf(AnyDomainKey);
         return MapDifference.Between(before.Secrets, after.Secrets)
             .SelectMany(change => new[] { change.Before, change.After }).OfType<Secret>()
             .Select(secret => SecretKey(secret.Namespace, secret.Name))
@@ -51,10 +51,10 @@ internal sealed record GatewayRoutes
     }
 
     /// <returns>this object if nothing has changed</returns>
-    public GatewayRoutes After(StateSnapshot state, SortedMap<ServiceRoutes> before, SortedMap<ServiceRoutes> after)
+    public GatewayRoutes WithServices(StateSnapshot state, SortedMap<ServiceRoutes> before, SortedMap<ServiceRoutes> after)
     {
         var (index, hosts) = (Dependents.ToBuilder(), new HashSet<string>(StringComparer.Ordinal));
-        var isSame = true;
+        var isIndexSame = true;
         foreach (var service in MapDifference.Between(before, after))
         {
             var (old, now) = (service.Before ?? ServiceRoutes.None, service.After ?? ServiceRoutes.None);
@@ -62,13 +62,13 @@ internal sealed record GatewayRoutes
                 hosts.UnionWith(old.Certificates.Concat(now.Certificates).Select(certificate => certificate.Host));
             if (old.Inputs.SequenceEqual(now.Inputs))
                 continue;
-            isSame = false;
+            isIndexSame = false;
             foreach (var input in old.Inputs)
                 index.Remove(input + service.Key);
             foreach (var input in now.Inputs)
                 index[input + service.Key] = service.Key;
         }
-        var next = isSame ? this : this with { Dependents = index.ToImmutable() };
+        var next = isIndexSame ? this : this with { Dependents = index.ToImmutable() };
         return next.WithCertificates(hosts, after).WithSettings(state);
     }
 

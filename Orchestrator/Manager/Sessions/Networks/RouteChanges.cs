@@ -40,11 +40,11 @@ internal sealed class RouteChanges
         var (old, names) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
         Names = ReferenceEquals(old, names) ? [] : [.. MapDifference.Between(old, names).Select(name => name.Key)];
         foreach (var network in MapDifference.Between(before.Networks, after.Networks))
-            Inspect(network);
+            AddAffected(network);
         foreach (var node in MapDifference.Between(before.Nodes, after.Nodes))
-            Inspect(node);
+            AddAffected(node);
         foreach (var task in MapDifference.Between(before.Tasks, after.Tasks))
-            Inspect(task.Before, task.After);
+            AddAffected(task.Before, task.After);
     }
 
     public IReadOnlyCollection<string> Nodes => _nodes;
@@ -70,7 +70,7 @@ internal sealed class RouteChanges
     public static bool MayCarryTraffic(Node? node) =>
         node is { Number: not 0, Status: { IsDataPathDown: false, HasLeft: false } };
 
-    private void Inspect(MapChange<SwarmNetwork> network)
+    private void AddAffected(MapChange<SwarmNetwork> network)
     {
         _networks.Add(network.Key);
         // Services without networks use the ingress network.
@@ -78,7 +78,7 @@ internal sealed class RouteChanges
             _services.UnionWith(_after.Services.Keys);
     }
 
-    private void Inspect(MapChange<Node> node)
+    private void AddAffected(MapChange<Node> node)
     {
         _nodes.Add(node.Key);
         if (HasSameRouting(node.Before, node.After))
@@ -90,16 +90,16 @@ internal sealed class RouteChanges
             _containers.Add(container.Key);
     }
 
-    private void Inspect(ServiceTask? before, ServiceTask? after)
+    private void AddAffected(ServiceTask? before, ServiceTask? after)
     {
         if (before is not null && after is not null && HasSameEndpoint(before, after) && HasSameState(before, after))
             return;
         if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })
             _services.Add((after ?? before)!.ServiceId.Value);
-        if (before?.NodeId is { } left && IsOnNetworks(_before, before))
-            _hosts.Add(left.Value);
-        if (after?.NodeId is { } host && IsOnNetworks(_after, after))
-            _hosts.Add(host.Value);
+        if (before?.NodeId is { } oldNode && IsOnNetworks(_before, before))
+            _hosts.Add(oldNode.Value);
+        if (after?.NodeId is { } newNode && IsOnNetworks(_after, after))
+            _hosts.Add(newNode.Value);
     }
 
     private static bool HasSameRouting(Node? before, Node? after) =>
@@ -125,7 +125,7 @@ internal sealed class RouteChanges
         && before.Status.AwaitsMinReady == after.Status.AwaitsMinReady
         && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
         && !Primaries.MayChange(before, after)
-        && !PlannedOutages.Differ(before, after);
+        && !PlannedOutages.IsRelevantChange(before, after);
 
     private static bool IsOnNetworks(StateSnapshot state, ServiceTask task) =>
         !task.Addresses.IsEmpty || !state.SpecOf(task).Template.Networks.IsEmpty;

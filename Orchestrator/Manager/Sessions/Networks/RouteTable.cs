@@ -51,7 +51,7 @@ internal sealed record RouteTable
     public RouteTable After(StateSnapshot state, DateTimeOffset? now = null)
     {
         var changes = new RouteChanges(State, state);
-        var networks = Update(Routes.Networks, changes.Networks, id => RowOf(state.Network(new(id))));
+        var networks = Update(Routes.Networks, changes.Networks, id => ToRouted(state.Network(new(id))));
         changes.AddServices(Routes.Gateway.AffectedBy(State, state));
         changes.AddServices(Handovers.Keys);
         var handovers = now is null ? Empty.Handovers : DomainHandover.After(this, changes.Services, state, now.Value);
@@ -61,14 +61,14 @@ internal sealed record RouteTable
         var routes = new Routes
         {
             DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
-            Nodes = Update(Routes.Nodes, changes.Nodes, id => RowOf(state.Node(new(id)))),
+            Nodes = Update(Routes.Nodes, changes.Nodes, id => ToRouted(state.Node(new(id)))),
             Networks = networks,
             Services = services,
-            ServicesByNetwork = Index(services),
-            Gateway = Routes.Gateway.After(state, Routes.Services, services).WithNodes(State, state, changes.Nodes),
-            Containers = Update(Routes.Containers, changes.Containers, id => RowOf(
+            ServicesByNetwork = IndexByNetwork(services),
+            Gateway = Routes.Gateway.WithServices(state, Routes.Services, services).WithNodes(State, state, changes.Nodes),
+            Containers = Update(Routes.Containers, changes.Containers, id => ToRouted(
                 state, state.Containers.GetValueOrDefault(id))),
-            Names = Update(Routes.Names, changes.Names, id => RowOf(
+            Names = Update(Routes.Names, changes.Names, id => ToRouted(
                 state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
         };
         var isSame = routes.AreSameAs(Routes);
@@ -106,7 +106,7 @@ internal sealed record RouteTable
         return isSame ? rows : next.ToImmutable();
     }
 
-    private SortedMap<string> Index(SortedMap<ServiceRoutes> services)
+    private SortedMap<string> IndexByNetwork(SortedMap<ServiceRoutes> services)
     {
         var index = Routes.ServicesByNetwork.ToBuilder();
         foreach (var service in MapDifference.Between(Routes.Services, services))
@@ -147,7 +147,7 @@ internal sealed record RouteTable
             .Select(joined => new NetworkId(joined.Network))
             .Concat(task.Addresses.Select(address => address.Network));
 
-    private static RoutedNode? RowOf(Node? node) => node is null or { Number: 0 } ? null : new RoutedNode
+    private static RoutedNode? ToRouted(Node? node) => node is null or { Number: 0 } ? null : new RoutedNode
     {
         Number = node.Number,
         Address = node.Description.Networking is { DataAddress.Length: > 0 } networking
@@ -156,7 +156,7 @@ internal sealed record RouteTable
         PublicKey = node.Description.Networking?.PublicKey ?? "",
     };
 
-    private static RoutedTask? RowOf(StateSnapshot state, AttachedContainer? container) =>
+    private static RoutedTask? ToRouted(StateSnapshot state, AttachedContainer? container) =>
         container is not null && RouteChanges.IsReachable(state.Node(container.NodeId))
             ? new RoutedTask
             {
@@ -170,7 +170,7 @@ internal sealed record RouteTable
             : null;
 
     /// <summary>Has no backends: nodes resolve those of a service name (a Kubernetes Service) themselves.</summary>
-    private static RoutedName? RowOf(ServiceNameRecord? name) => name is null ? null : new RoutedName
+    private static RoutedName? ToRouted(ServiceNameRecord? name) => name is null ? null : new RoutedName
     {
         Id = name.Id,
         Spec = name.Spec with { Labels = StringMap.Empty },
@@ -180,7 +180,7 @@ internal sealed record RouteTable
         CreatedAt = name.Meta.CreatedAt,
     };
 
-    public static RoutedNetwork? RowOf(SwarmNetwork? network) => network is null ? null : new RoutedNetwork
+    public static RoutedNetwork? ToRouted(SwarmNetwork? network) => network is null ? null : new RoutedNetwork
     {
         Id = network.Id,
         Number = network.Number,

@@ -119,7 +119,7 @@ internal sealed record ServiceRoutes
     private static bool HasOtherEntryPoint(
         StateSnapshot state, Service? stored, Service? served, RoutedService? row) =>
         served is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
-        || WorkloadPorts.MayHaveClients(state, served) || row?.Http is { IsAuthServer: true };
+        || WorkloadPorts.MayHaveConnections(state, served) || row?.Http is { IsAuthServer: true };
 
     private static bool NeedsAllNodes(ServiceSpec taskSpec, bool isRemoved) =>
         taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
@@ -212,7 +212,7 @@ internal sealed record ServiceRoutes
             IsTakingOver = noneServes && IsTakingOver(task),
             Ports = service is null || service.TemplateRevision == task.Revision
                 ? []
-                : OtherPorts(WorkloadPorts.Of(state, task, service), service.IngressPorts),
+                : TargetOverrides(WorkloadPorts.Of(state, task, service), service.IngressPorts),
         };
     }
 
@@ -257,7 +257,7 @@ internal sealed record ServiceRoutes
     /// <summary>When a published port gets a new target, older tasks still receive it on their old target.</summary>
     /// <param name="original">the ports that the task was created with</param>
     /// <param name="now">the ports that the service publishes now</param>
-    private static ImmutableArray<PortConfig> OtherPorts(
+    private static ImmutableArray<PortConfig> TargetOverrides(
         ImmutableArray<PortConfig> original, ImmutableArray<PortConfig> now)
     {
         return [.. now.Select(port => port with { Target = TargetOf(port) }).Except(now)];

@@ -9,11 +9,11 @@ internal sealed class SessionNetworks
     private readonly Lock _gate = new();
 
     /// <summary>Unacknowledged updates, each with the version of the table that it was built from.</summary>
-    private readonly Queue<SentRoutes> _sent = new();
+    private readonly Queue<SentUpdate> _sent = new();
     private RouteView _view = RouteView.Empty;
     private ulong _number;
-    private ulong _version;
-    private ulong _applied;
+    private ulong _comparedVersion;
+    private ulong _appliedVersion;
 
     /// <summary>The <see cref="RouteTable.Version"/> up to which the node has applied all relevant changes.</summary>
     public ulong AppliedVersion
@@ -21,14 +21,14 @@ internal sealed class SessionNetworks
         get
         {
             lock (_gate)
-                return _applied;
+                return _appliedVersion;
         }
     }
 
     public bool IsBehind(RouteTable table)
     {
         lock (_gate)
-            return _number > 0 && _version < table.Version;
+            return _number > 0 && _comparedVersion < table.Version;
     }
 
     /// <param name="self">the session's node</param>
@@ -44,11 +44,11 @@ internal sealed class SessionNetworks
             if (!hasGateway)
                 set = NetworkDiff.WithoutGateway(set);
             var mustSend = isFirst || !set.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
-            (_view, _version) = (next, table.Version);
+            (_view, _comparedVersion) = (next, table.Version);
             if (mustSend)
-                _sent.Enqueue(new SentRoutes(++_number, table.Version));
+                _sent.Enqueue(new SentUpdate(++_number, table.Version));
             else if (_sent.Count == 0)
-                _applied = table.Version;
+                _appliedVersion = table.Version;
             if (!mustSend)
                 return null;
             return set with { Complete = isFirst, AppliesTo = _number - 1, ResultsIn = _number, Self = self.Number };
@@ -60,12 +60,12 @@ internal sealed class SessionNetworks
         lock (_gate)
         {
             while (_sent.TryPeek(out var oldest) && oldest.Number <= number)
-                _applied = _sent.Dequeue().Version;
+                _appliedVersion = _sent.Dequeue().Version;
             // The tables compared since then had no changes for this node.
             if (_sent.Count == 0)
-                _applied = _version;
+                _appliedVersion = _comparedVersion;
         }
     }
 
-    private readonly record struct SentRoutes(ulong Number, ulong Version);
+    private readonly record struct SentUpdate(ulong Number, ulong Version);
 }

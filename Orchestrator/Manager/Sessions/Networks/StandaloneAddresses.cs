@@ -110,7 +110,7 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
 
     private static AssignedNetwork Assigned(SwarmNetwork network, NetworkAddress address) => new()
     {
-        Network = RouteTable.RowOf(network)!, Address = address.Address, Address6 = address.Address6,
+        Network = RouteTable.ToRouted(network)!, Address = address.Address, Address6 = address.Address6,
     };
 
     private static RefusedException Refused(int status, string message) => new(status, message);

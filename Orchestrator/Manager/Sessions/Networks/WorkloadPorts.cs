@@ -18,7 +18,7 @@ internal static class WorkloadPorts
     }
 
     /// <summary>A revision has published a port: its open connections need routes even after the port moves.</summary>
-    public static bool MayHaveClients(StateSnapshot state, Service? service) =>
+    public static bool MayHaveConnections(StateSnapshot state, Service? service) =>
         service is not null && WorkloadUpdates.AppliesTo(service.Spec) && state.RevisionsOf(service.Id).Any(
             revision => revision.Spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true);
 

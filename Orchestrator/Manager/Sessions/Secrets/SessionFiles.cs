@@ -27,7 +27,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         if (ReferenceEquals(tasks, _tasks) || (_known.IsEmpty && state.Secrets.IsEmpty && state.Configs.IsEmpty))
             return [];
         _tasks = tasks;
-        var needed = tasks.Values.Where(MayRead).Select(state.SpecOf).Where(spec => spec.Template.UsesFiles())
+        var needed = tasks.Values.Where(NeedsFiles).Select(state.SpecOf).Where(spec => spec.Template.UsesFiles())
             .SelectMany(spec => ServiceFiles.Of(state, spec))
             .Where(file => hasDrivers || file.Driver is null).DistinctBy(file => file.Id).ToList();
         var removed = _known.Except(needed.Select(file => file.Id));
@@ -42,7 +42,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         ];
     }
 
-    private static bool MayRead(ServiceTask task) =>
+    private static bool NeedsFiles(ServiceTask task) =>
         AssignmentDiff.IsAssigned(task) && !task.Status.State.IsTerminal();
 
     private static TaskFileContent ContentOf(TaskFile file) =>

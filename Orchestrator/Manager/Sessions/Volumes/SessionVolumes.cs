@@ -10,19 +10,19 @@ namespace Orchestrator.Manager.Sessions.Volumes;
 internal sealed class SessionVolumes(NodeId node)
 {
     private VolumeRemovalSet _sent = new();
-    private object? _rows;
+    private object? _volumes;
     private NodeDescription? _description;
     private int _format;
 
     /// <returns>null if nothing has changed</returns>
     public VolumeRemovalSet? Next(StateSnapshot state, NodeDescription description)
     {
-        var rows = state.VolumesByNode.GetValueOrDefault(node.Value);
+        var volumes = state.VolumesByNode.GetValueOrDefault(node.Value);
         if (!description.Abilities.HasFlag(AgentAbilities.Volumes)
-            || (ReferenceEquals(rows, _rows) && ReferenceEquals(description, _description)
+            || (ReferenceEquals(volumes, _volumes) && ReferenceEquals(description, _description)
                 && state.Format == _format))
             return null;
-        (_rows, _description, _format) = (rows, description, state.Format);
+        (_volumes, _description, _format) = (volumes, description, state.Format);
         var set = new VolumeRemovalSet
         {
             Removals = AssignedVolumes.RemovalsOn(state, node),

@@ -27,7 +27,7 @@ internal static class VolumeIdentities
             .. from copy in state.VolumesOn(node)
                where copy.Removal.Length == 0
                let identity = Signed(state, VolumeIdentity.Of(copy))
-               where identity.Replaces(stored[copy.EngineName].FirstOrDefault())
+               where identity.MayOverwrite(stored[copy.EngineName].FirstOrDefault())
                where copy.Hold is not { IsLoading: true }
                select new VolumeIdentityUpdate
                {
@@ -57,8 +57,8 @@ internal static class VolumeIdentities
                 return null;
             var successor = UnknownSuccessorOf(state, identity);
             var row = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{found.Name}");
-            var isAhead = row is null || row.Generation < identity.Generation || successor is not null;
-            return isAhead && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
+            var isNewerThanState = row is null || row.Generation < identity.Generation || successor is not null;
+            return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
         }
     }
 

@@ -53,7 +53,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     public void Append(HistoryTier tier, long start, Span<HistoryRow> rows)
     {
         foreach (ref var row in rows)
-            row = row.Sealed(start);
+            row = row.WithChecksum(start);
         lock (_writing)
         {
             if (_isDisposed || rows.IsEmpty || start < 0 || Has(tier, start))

@@ -60,9 +60,9 @@ internal sealed class ResticProcess(
             call = call with { Arguments = ["--no-cache", .. call.Arguments] };
         }
         // The file is unlinked at once, and read through this process's descriptor, so a crash leaves nothing behind.
-        await using var roots = access.CaCertificates.Length > 0 ? await WriteRootsAsync(ct) : null;
+        await using var caFile = access.CaCertificates.Length > 0 ? await WriteCaFileAsync(ct) : null;
         using var process = await HostProgram.StartAsync(
-            StartInfo(call, roots), reason => new ResticException($"cannot start restic: {reason}"));
+            StartInfo(call, caFile), reason => new ResticException($"cannot start restic: {reason}"));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var errors = ReadErrorsAsync(process, call.Vanished);
         var (reading, writing) = (call.Read(process.Output.BaseStream, stop.Token), WriteAsync());
@@ -92,7 +92,7 @@ internal sealed class ResticProcess(
         }
     }
 
-    private async Task<FileStream> WriteRootsAsync(CancellationToken ct)
+    private async Task<FileStream> WriteCaFileAsync(CancellationToken ct)
     {
         var file = File.Create(Path.Combine(home, Path.GetRandomFileName()), bufferSize: 0);
         File.Delete(file.Name);
@@ -100,13 +100,13 @@ internal sealed class ResticProcess(
         return file;
     }
 
-    private ProcessStartInfo StartInfo(ResticCall call, FileStream? roots)
+    private ProcessStartInfo StartInfo(ResticCall call, FileStream? caFile)
     {
         var start = HostProgram.StartInfo(program.SetPriv,
         [
             .. call.Mount?.Prefix(call.Directory) ?? [], program.Restic,
-            .. roots is null ? Array.Empty<string>()
-                : [$"--cacert=/proc/{Environment.ProcessId}/fd/{roots.SafeFileHandle.DangerousGetHandle()}"],
+            .. caFile is null ? Array.Empty<string>()
+                : [$"--cacert=/proc/{Environment.ProcessId}/fd/{caFile.SafeFileHandle.DangerousGetHandle()}"],
             .. call.Arguments,
         ]);
         start.WorkingDirectory = call.Directory;
@@ -134,12 +134,12 @@ internal sealed class ResticProcess(
             // A broken pipe means that restic is exiting, and its own error gives the reason.
             if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
                 await first;
-            call.Written?.Invoke(Counter(process.Id, "wchar:"));
+            call.Written?.Invoke(ReadIoCounter(process.Id, "wchar:"));
             if (hasCache && IsAlmostFull(home))
                 throw new ResticException($"the disk of {home} is almost full: the next attempt uses no cache");
-            var now = Counter(process.Id, "rchar:");
-            if (now - read >= MinProgressBytes || Meter.Steps != steps || Meter.IsBlocked)
-                (read, steps, advancedAt) = (now, Meter.Steps, time.GetTimestamp());
+            var readNow = ReadIoCounter(process.Id, "rchar:");
+            if (readNow - read >= MinProgressBytes || Meter.Steps != steps || Meter.IsBlocked)
+                (read, steps, advancedAt) = (readNow, Meter.Steps, time.GetTimestamp());
             else if (time.GetElapsedTime(advancedAt) > stallLimit)
                 return false;
         }
@@ -148,7 +148,7 @@ internal sealed class ResticProcess(
     }
 
     /// <returns>0 if the process has just exited</returns>
-    private static long Counter(int pid, string name)
+    private static long ReadIoCounter(int pid, string name)
     {
         var lines = ProcFiles.TryRead($"/proc/{pid}/io").Split('\n');
         var found = Array.Find(lines, line => line.StartsWith(name, StringComparison.Ordinal));

@@ -14,7 +14,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     /// <summary>The total for all listed snapshots, so that they fit into one message to the manager.</summary>
     private const int MaxTagBytes = ResticStreamRequest.MaxFrameBytes * 3 / 4;
 
-    private const string NoConfinement =
+    private const string CannotReadSafely =
         "files cannot be read safely while tasks run, which needs Linux 5.10, nsenter and the right to mount";
 
     private static readonly Version MinVersion = new(0, 14);
@@ -62,8 +62,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         using var mount = ConfinedMount.Create(directory);
         if (mount is null && Environment.IsPrivilegedProcess && request.Operation != ResticOperation.BackUpStopped)
             return isPrecopy
-                ? new ResticResult { Snapshot = request.Snapshot, Warning = $"no first pass: {NoConfinement}" }
-                : throw new ResticException($"{NoConfinement}: use --consistency stop, or a dump command");
+                ? new ResticResult { Snapshot = request.Snapshot, Warning = $"no first pass: {CannotReadSafely}" }
+                : throw new ResticException($"{CannotReadSafely}: use --consistency stop, or a dump command");
         var startedAt = time.GetUtcNow();
         if (isPrecopy)
             await Task.Run(() => VolumeFiles.Flush(directory), ct).WaitAsync(ct);

@@ -21,7 +21,7 @@ internal static class GatewayRequests
     {
         if (health.IsHealthCheck(exchange, table))
             return health.RespondAsync(table);
-        var reply = Admit(exchange, table);
+        var reply = MatchRoute(exchange, table);
         return reply is null && exchange.Route!.Rules.RequiresAuth ? AuthenticateAsync(exchange, held) : new(reply);
     }
 
@@ -33,7 +33,7 @@ internal static class GatewayRequests
         return rules.ForwardAuth is { } forward ? await forward.AuthenticateAsync(exchange, held) : null;
     }
 
-    private static LocalReply? Admit(Exchange exchange, ProxyTable table)
+    private static LocalReply? MatchRoute(Exchange exchange, ProxyTable table)
     {
         var headers = exchange.Http.Request.Headers;
         var host = HostTable<PathTable>.NameOf(headers.Host.ToString());
@@ -49,7 +49,7 @@ internal static class GatewayRequests
             return hasDotSegment ? LocalReply.DotSegment : LocalReply.NoRoute;
         (exchange.Route, exchange.Upstream) = (route, route.Upstream);
         if (table.TrustedProxies.Contains(exchange.Connection.Peer.Address))
-            TrustProxy(exchange, headers, table.TrustedProxies);
+            ReadForwardedHeaders(exchange, headers, table.TrustedProxies);
         if (route.Scopes is { } scopes) // rules that differ by path prefix
         {
             if (scopes.Find(target) is not { } rules)
@@ -95,8 +95,8 @@ internal static class GatewayRequests
         var port = "";
         if (table.Placement is { } placement)
         {
-            var dialled = (uint?)exchange.Http.Request.Host.Port ?? GatewayPlacement.Default.PortOf(exchange.IsHttps);
-            port = dialled == placement.PortOf(exchange.IsHttps) ? placement.UrlPort(toHttps) : "";
+            var usedPort = (uint?)exchange.Http.Request.Host.Port ?? GatewayPlacement.Default.PortOf(exchange.IsHttps);
+            port = usedPort == placement.PortOf(exchange.IsHttps) ? placement.UrlPort(toHttps) : "";
         }
         return LocalReply.Redirect($"{(toHttps ? "https" : "http")}://{host}{port}{exchange.Target}");
     }
@@ -109,7 +109,7 @@ internal static class GatewayRequests
             : [];
 
     /// <summary>The client is the last address that a trusted proxy added; earlier ones may be forged.</summary>
-    private static void TrustProxy(Exchange exchange, IHeaderDictionary headers, AddressRanges trusted)
+    private static void ReadForwardedHeaders(Exchange exchange, IHeaderDictionary headers, AddressRanges trusted)
     {
         exchange.IsFromTrustedProxy = true;
         var hops = headers[ForwardingHeaders.For].ToString().AsSpan();

@@ -35,8 +35,8 @@ internal sealed class HealthEndpoint(TimeProvider time)
     private readonly Lock _lock = new();
     private volatile NodeContact _contact = NodeContact.NoManager;
     private long _reportedAt = time.GetTimestamp();
-    private long? _checkedAt;
-    private long _requestedAt;
+    private long? _lastCheckAt;
+    private long _lastRequestAt;
     private int _failedChecks;
 
     /// <inheritdoc cref="ProxyReport.AwaitsLoadBalancer"/>
@@ -46,8 +46,8 @@ internal sealed class HealthEndpoint(TimeProvider time)
         {
             lock (_lock)
                 return _contact == NodeContact.ShuttingDown
-                    && _checkedAt is { } checkedAt && time.GetElapsedTime(checkedAt) < CheckTimeout
-                    && (_failedChecks < FailureThreshold || time.GetElapsedTime(_requestedAt) < QuietTime);
+                    && _lastCheckAt is { } checkedAt && time.GetElapsedTime(checkedAt) < CheckTimeout
+                    && (_failedChecks < FailureThreshold || time.GetElapsedTime(_lastRequestAt) < QuietTime);
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
         lock (_lock)
         {
             if (contact != _contact)
-                (_failedChecks, _requestedAt) = (0, time.GetTimestamp());
+                (_failedChecks, _lastRequestAt) = (0, time.GetTimestamp());
             (_contact, _reportedAt) = (contact, time.GetTimestamp());
         }
     }
@@ -72,7 +72,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
             exchange.CloseAfterResponse();
         if (isShuttingDown && !isCheck)
             lock (_lock)
-                _requestedAt = time.GetTimestamp();
+                _lastRequestAt = time.GetTimestamp();
         return isCheck;
     }
 
@@ -81,7 +81,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
         bool hasDaemon;
         lock (_lock)
         {
-            _checkedAt = time.GetTimestamp();
+            _lastCheckAt = time.GetTimestamp();
             if (_contact == NodeContact.ShuttingDown)
             {
                 _failedChecks++;

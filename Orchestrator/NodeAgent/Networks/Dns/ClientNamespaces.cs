@@ -28,7 +28,7 @@ internal sealed class ClientNamespaces(string namesFile)
 
     /// <summary>Stores the namespace's inode instead of a path, because the thread that created it will exit.</summary>
     internal void Add(string owner, IPAddress address, int thread) => Add(
-        owner, address, IdentityOf($"/proc/{thread}/ns/net") ?? throw new IOException("the task's process has ended"));
+        owner, address, InodeOf($"/proc/{thread}/ns/net") ?? throw new IOException("the task's process has ended"));
 
     /// <summary>Resolves a stored inode to a path, by searching <c>/proc</c> for a process in the namespace.</summary>
     internal ClientNamespace? Find(IPAddress address)
@@ -36,9 +36,9 @@ internal sealed class ClientNamespaces(string namesFile)
         var found = Read(Entries($"*@{address}@*"));
         if (found is null || Path.IsPathRooted(found.Path))
             return found;
-        if (!_located.TryGetValue(address, out var path) || IdentityOf(path) != found.Path)
+        if (!_located.TryGetValue(address, out var path) || InodeOf(path) != found.Path)
             path = Directory.EnumerateDirectories("/proc").Select(process => $"{process}/ns/net")
-                .FirstOrDefault(candidate => IdentityOf(candidate) == found.Path);
+                .FirstOrDefault(candidate => InodeOf(candidate) == found.Path);
         return path is null ? null : found with { Path = _located[address] = path };
     }
 
@@ -64,7 +64,7 @@ internal sealed class ClientNamespaces(string namesFile)
             : null;
 
     /// <returns><c>net:[INODE]</c>; null when the process is gone</returns>
-    private static string? IdentityOf(string path) => new FileInfo(path).LinkTarget;
+    private static string? InodeOf(string path) => new FileInfo(path).LinkTarget;
 
     private static IPAddress AddressOf(string entry) => IPAddress.Parse(entry.Split('@')[^2]);
 

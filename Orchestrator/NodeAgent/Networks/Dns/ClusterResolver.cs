@@ -13,12 +13,12 @@ internal static class ClusterResolver
     private const int VirtualIpTtl = 600;
 
     /// <summary>The maximum CNAME records in one response; more are treated as a loop.</summary>
-    private const int MaxAliases = 8;
+    private const int MaxCnames = 8;
 
     private const int MxType = 15;
     private const int AnyType = 255;
 
-    internal static DnsDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isStream, Randomness random)
+    internal static DnsDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isTcp, Randomness random)
     {
         var bytes = message.Span;
         if (bytes.Length < DnsQuery.HeaderBytes || DnsQuery.IsReply(bytes))
@@ -28,7 +28,7 @@ internal static class ClusterResolver
         if (DnsQuery.Parse(message) is not { } query)
             return new DnsDecision(DnsReply.Fail(bytes, null, DnsReply.FormErr), null);
 
-        var maxBytes = isStream ? ushort.MaxValue : query.MaxUdpReplyBytes;
+        var maxBytes = isTcp ? ushort.MaxValue : query.MaxUdpReplyBytes;
         if (!query.IsInternet || query.Name.Length == 0)
             return Forward(origin, query);
         if (query.Type is DnsReply.PointerType or AnyType && ParseReverseName(query.Name) is { } address)
@@ -45,7 +45,7 @@ internal static class ClusterResolver
         var found = NameLookup.Find(origin, name);
         for (; found is { Alias.Length: > 0 }; found = NameLookup.Find(origin, name))
         {
-            if (chain.Length == MaxAliases || DnsReply.Of(found.Alias, TaskTtl, DnsReply.CnameType) is not { } next)
+            if (chain.Length == MaxCnames || DnsReply.Of(found.Alias, TaskTtl, DnsReply.CnameType) is not { } next)
                 return Fail(query, DnsReply.ServFail);
             (name, chain) = (found.Alias, chain.Add(next with { Owner = chain.LastOrDefault()?.Data }));
             if (query.Type is not (DnsReply.AddressType or DnsReply.Address6Type))

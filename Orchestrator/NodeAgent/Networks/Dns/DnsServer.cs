@@ -41,7 +41,7 @@ internal sealed class DnsServer(
             var client = (IPEndPoint)received.RemoteEndPoint;
             var message = buffer[..received.ReceivedBytes];
             var origin = originOf(client.Address);
-            var decision = ClusterResolver.Decide(origin, message, isStream: false, random);
+            var decision = ClusterResolver.Decide(origin, message, isTcp: false, random);
             if (decision.Reply is { } reply)
                 work.Track(SendAsync(socket, client, reply));
             else if (decision.Upstream is not null)
@@ -80,7 +80,7 @@ internal sealed class DnsServer(
                 if (await DnsStream.ReadAsync(connection, idle.Token) is not { } message)
                     return;
                 var origin = originOf(client);
-                var decision = ClusterResolver.Decide(origin, message, isStream: true, random);
+                var decision = ClusterResolver.Decide(origin, message, isTcp: true, random);
                 var reply = decision.Upstream is not null
                     ? await QueryUpstreamAsync(origin, decision, isStream: true)
                     : decision.Reply;

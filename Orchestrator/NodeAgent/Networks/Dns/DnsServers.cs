@@ -39,7 +39,7 @@ internal static class DnsServers
 
     /// <summary>The non-loopback IPv4 name servers, as input for <c>nft -f</c> in the router.</summary>
     /// <param name="path">the host's resolv.conf; a missing file yields no servers</param>
-    internal static string Elements(string path)
+    internal static string NftSetScript(string path)
     {
         var servers = ReadFile(path).Select(server => server.Address)
             .Where(server => server.AddressFamily == AddressFamily.InterNetwork && !IPAddress.IsLoopback(server));

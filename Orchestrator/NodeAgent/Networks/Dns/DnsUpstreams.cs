@@ -12,7 +12,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <param name="engine">the engine's settings; null on a host whose tasks are processes</param>
 internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>? engine)
 {
-    internal async Task<byte[]> QueryAsync(DnsOrigin origin, DnsQuery query, bool isStream, CancellationToken ct)
+    internal async Task<byte[]> QueryAsync(DnsOrigin origin, DnsQuery query, bool isTcp, CancellationToken ct)
     {
         var servers = DnsServers.Parse(origin.Client?.Servers ?? []);
 
@@ -20,14 +20,14 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
         if (origin is { Client: { } client, Namespace: { } netns } && !forwarder.HasSent(query))
         {
             if (client.AsksEngine && (!origin.IsInternal || netns.HasEngineNetwork())
-                && await forwarder.QueryEngineAsync(netns.Path, query, isStream, ct) is { } reply)
+                && await forwarder.QueryEngineAsync(netns.Path, query, isTcp, ct) is { } reply)
                 return reply;
 
             // IPv6 servers are queried from the host, which the isolation of an internal network does not cover.
             if (origin.IsInternal)
                 servers = servers.RemoveAll(server => server.AddressFamily != AddressFamily.InterNetwork);
             if (!servers.IsEmpty)
-                return await forwarder.QueryAsync(servers, netns.Path, query, isStream, ct);
+                return await forwarder.QueryAsync(servers, netns.Path, query, isTcp, ct);
         }
         if (origin.IsInternal)
             return DnsReply.Fail(query.Message.Span, query, DnsReply.Refused);
@@ -37,7 +37,7 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
         if (servers.IsEmpty && engine is not null)
             servers = DnsServers.Parse(engine.Current.Nameservers);
         return servers.IsEmpty
-            ? await forwarder.QueryAsync(query, isStream, ct)
-            : await forwarder.QueryAsync(servers, netns: "", query, isStream, ct);
+            ? await forwarder.QueryAsync(query, isTcp, ct)
+            : await forwarder.QueryAsync(servers, netns: "", query, isTcp, ct);
     }
 }

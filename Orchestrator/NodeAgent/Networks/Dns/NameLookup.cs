@@ -45,7 +45,7 @@ internal static class NameLookup
         foreach (var network in origin.Networks)
             foreach (var key in network.ServiceNames?.Keys.AsEnumerable() ?? [])
             {
-                var name = Choose(origin, network, key)!;
+                var name = ChooseServiceName(origin, network, key)!;
                 if (name.Addresses.IsVirtual && Has(name.Addresses, address))
                     return key + FullSuffix;
                 foreach (var (label, host) in name.Hosts.Where(host => Has(host.Value.Addresses, address)))
@@ -99,10 +99,10 @@ internal static class NameLookup
         var named = network.Names.GetValueOrDefault(name);
         if (origin.Caller?.Service is { } own && named?.Owner == own.Id)
             named = own.Addresses.GetValueOrDefault(network.Name, named);
-        var ordinary = named is null ? null : new FoundName(named);
-        if (network.Namespace is not { } ns || (ordinary is not null && name.Contains('.')))
-            return ordinary;
-        return Self(origin, $"{name}.{ns}") ?? OfServiceName(origin, network, name, ns) ?? ordinary;
+        var dockerName = named is null ? null : new FoundName(named);
+        if (network.Namespace is not { } ns || (dockerName is not null && name.Contains('.')))
+            return dockerName;
+        return OwnHostName(origin, $"{name}.{ns}") ?? OfServiceName(origin, network, name, ns) ?? dockerName;
     }
 
     /// <param name="name"><c>NAME.NETWORK</c></param>
@@ -119,7 +119,7 @@ internal static class NameLookup
         if (dot < 0)
             return null;
         var (name, ns) = (qualified[..dot], qualified[(dot + 1)..]);
-        if (Self(origin, qualified) is { } self)
+        if (OwnHostName(origin, qualified) is { } self)
             return self;
         foreach (var network in origin.Networks)
         {
@@ -132,7 +132,7 @@ internal static class NameLookup
         return null;
     }
 
-    private static FoundName? Self(DnsOrigin origin, string qualified) =>
+    private static FoundName? OwnHostName(DnsOrigin origin, string qualified) =>
         origin.Caller?.Self is { } self && self.Name == qualified ? new FoundName(self.Addresses) : null;
 
     /// <param name="name"><c>NAME</c>, <c>HOST.NAME</c> or <c>_PORT._PROTOCOL.NAME</c></param>
@@ -142,7 +142,7 @@ internal static class NameLookup
             return null;
         var dot = name.LastIndexOf('.');
         var key = $"{name[(dot + 1)..]}.{ns}";
-        if (Choose(origin, network, key) is not { } chosen)
+        if (ChooseServiceName(origin, network, key) is not { } chosen)
             return null;
         if (dot < 0)
             return new FoundName(chosen.Addresses)
@@ -157,7 +157,7 @@ internal static class NameLookup
     }
 
     /// <summary>Prefers the client's own stack, but only in its own namespace: stack names may repeat.</summary>
-    private static DnsServiceName? Choose(DnsOrigin origin, NamedNetwork network, string key)
+    private static DnsServiceName? ChooseServiceName(DnsOrigin origin, NamedNetwork network, string key)
     {
         if (network.ServiceNames?.GetValueOrDefault(key) is not { } candidates)
             return null;

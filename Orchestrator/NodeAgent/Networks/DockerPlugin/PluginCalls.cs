@@ -19,8 +19,8 @@ internal sealed class PluginCalls(
     /// <summary>The daemon retries a container start when the engine's error contains this prefix.</summary>
     private const string RetryPrefix = "swarmnet: try again: ";
 
-    private const int ToGateway = 0;
-    private const int OnLink = 1;
+    private const int NextHopRoute = 0;
+    private const int ConnectedRoute = 1;
 
     /// <summary>The engine's ids are 64 characters of hexadecimal.</summary>
     private const int MinIdLength = 12;
@@ -137,14 +137,14 @@ internal sealed class PluginCalls(
 
         List<JsonNode> routes =
         [
-            Route($"{attachment.Gateway}/32", OnLink),
+            Route($"{attachment.Gateway}/32", ConnectedRoute),
             .. attachment.ExtraSubnets.Prepend(attachment.Subnet)
-                .Select(subnet => Route($"{subnet}", ToGateway, $"{attachment.Gateway}")),
+                .Select(subnet => Route($"{subnet}", NextHopRoute, $"{attachment.Gateway}")),
         ];
         if (attachment.Gateway6 is not null)
         {
-            routes.Add(Route($"{attachment.Gateway6}/128", OnLink));
-            routes.Add(Route($"{attachment.Subnet6}", ToGateway, $"{attachment.Gateway6}"));
+            routes.Add(Route($"{attachment.Gateway6}/128", ConnectedRoute));
+            routes.Add(Route($"{attachment.Subnet6}", NextHopRoute, $"{attachment.Gateway6}"));
         }
 
         var response = new JsonObject

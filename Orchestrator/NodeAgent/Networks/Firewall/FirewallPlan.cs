@@ -24,14 +24,14 @@ internal static partial class FirewallPlan
     private static readonly ImmutableArray<string> OwnRules =
         [AcceptOutbound, AcceptInbound, AcceptReplies, DropInbound];
 
-    private static readonly ImmutableArray<string> Accepts = [AcceptOutbound, AcceptInbound];
+    private static readonly ImmutableArray<string> AcceptRules = [AcceptOutbound, AcceptInbound];
 
     /// <summary>Inserts missing rules before it deletes misplaced ones, so that no packet is lost.</summary>
     /// <param name="innerPort">UDP port that receives the tunnel's decrypted packets; 0: no tunnel</param>
     internal static IEnumerable<string> Open(string[] listing, bool isIpv6, string tunnel, int innerPort)
     {
         var forward = RulesOf(listing, Forward);
-        var position = PositionIn(forward);
+        var position = InsertPosition(forward);
         var wanted = ForwardRules(listing, isIpv6);
         foreach (var rule in wanted.Except(forward.Skip(position)))
             yield return $"-I {Forward} {position + 1} {rule}";
@@ -40,13 +40,13 @@ internal static partial class FirewallPlan
         foreach (var (index, rule) in forward.Index())
             if (OwnRules.Contains(rule) && (index < position || !wanted.Contains(rule)))
                 yield return $"-D {Forward} {rule}";
-        foreach (var accept in RulesOf(listing, DockerUser).Where(Accepts.Contains))
+        foreach (var accept in RulesOf(listing, DockerUser).Where(AcceptRules.Contains))
             yield return $"-D {DockerUser} {accept}";
 
         foreach (var chain in new[] { Input, Output })
         {
             var accept = $"{TunnelMatch(chain, tunnel)}{innerPort} -j ACCEPT";
-            if (innerPort > 0 && Filters(listing, chain) && !RulesOf(listing, chain).Contains(accept))
+            if (innerPort > 0 && MayDrop(listing, chain) && !RulesOf(listing, chain).Contains(accept))
                 yield return $"-I {chain} {accept}";
         }
     }
@@ -61,7 +61,7 @@ internal static partial class FirewallPlan
     {
         Input or Output => rule.StartsWith(TunnelMatch(chain, tunnel), StringComparison.Ordinal),
         Forward => OwnRules.Contains(rule),
-        _ => Accepts.Contains(rule),
+        _ => AcceptRules.Contains(rule),
     };
 
     /// <summary>
@@ -73,7 +73,7 @@ internal static partial class FirewallPlan
     {
         var isDockerManaged = RulesOf(listing, Forward).Contains($"-j {DockerUser}");
         if (!isIpv6 || isDockerManaged || !DeniesByDefault(listing, Input))
-            return Filters(listing, Forward) ? Accepts : [];
+            return MayDrop(listing, Forward) ? AcceptRules : [];
         ImmutableArray<string> outboundOnly = [AcceptOutbound, AcceptReplies];
         return DeniesByDefault(listing, Forward) ? outboundOnly : outboundOnly.Add(DropInbound);
     }
@@ -81,21 +81,21 @@ internal static partial class FirewallPlan
     /// <summary>ufw's chains exist even while it allows everything. When it denies, it sets the policy.</summary>
     private static bool DeniesByDefault(string[] listing, string chain) =>
         listing.Contains($"-P {chain} DROP")
-        || RulesOf(listing, chain).Any(rule => DefaultVerdict().Match(rule).Groups["deny"].Success);
+        || RulesOf(listing, chain).Any(rule => CatchAllRule().Match(rule).Groups["deny"].Success);
 
     /// <summary>
     /// The number of rules that must precede ours: up to Docker's last jump, so that they restrict a service as they do
     /// a container. Without Docker, all other rules before the catch-all rule.
     /// </summary>
-    private static int PositionIn(string[] forward) => 1 + (forward.Contains($"-j {DockerUser}")
+    private static int InsertPosition(string[] forward) => 1 + (forward.Contains($"-j {DockerUser}")
         ? Array.FindLastIndex(forward, rule => rule.StartsWith("-j DOCKER-", StringComparison.Ordinal))
-        : forward.TakeWhile(rule => !DefaultVerdict().IsMatch(rule)).ToList()
+        : forward.TakeWhile(rule => !CatchAllRule().IsMatch(rule)).ToList()
             .FindLastIndex(rule => !OwnRules.Contains(rule)));
 
     private static string TunnelMatch(string chain, string tunnel) =>
         $"{(chain == Input ? "-i" : "-o")} {tunnel} -p udp -m udp --dport ";
 
-    private static bool Filters(string[] listing, string chain) =>
+    private static bool MayDrop(string[] listing, string chain) =>
         listing.Contains($"-P {chain} DROP") || RulesOf(listing, chain).Length > 0;
 
     private static string[] RulesOf(string[] listing, string chain)
@@ -111,5 +111,5 @@ internal static partial class FirewallPlan
     /// <summary>A catch-all rule: an unconditional DROP or REJECT, or the jump to ufw's "after" chains.</summary>
     [GeneratedRegex("""^(-m comment --comment ("[^"]*"|\S+) )?-[jg] (\S*(?<deny>DROP|REJECT)|ufw6?-after-)""",
         RegexOptions.IgnoreCase)]
-    private static partial Regex DefaultVerdict();
+    private static partial Regex CatchAllRule();
 }

@@ -15,7 +15,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     private const string Table = "swarmnet_forward";
 
     /// <summary>A host that forwards IPv6 ignores router advertisements unless <c>accept_ra</c> is 2.</summary>
-    private const string KeepAdvertisements = """
+    private const string KeepAcceptingRa = """
         for file in ipv6/conf/*/accept_ra; do
           [ "$(cat "$file")" != 1 ] || echo 2 >"$file"
         done
@@ -43,7 +43,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
             if (File.Exists(file))
                 await programs.RunAsync(settings.HostNetns, ["nft", "-f", file], "", ct);
             if (isOff)
-                await ShellAsync($"{(family == Ipv6 ? KeepAdvertisements : "")}\necho 1 >{family.Sysctl}", ct);
+                await ShellAsync($"{(family == Ipv6 ? KeepAcceptingRa : "")}\necho 1 >{family.Sysctl}", ct);
         }
     }
 

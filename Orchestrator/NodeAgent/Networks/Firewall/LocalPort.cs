@@ -48,7 +48,7 @@ internal sealed record LocalPortPlan(
             .Where(pair => pair.Port is { Mode: PublishMode.Host, Published: > 0 })
             .DistinctBy(pair => KeyOf(pair.Port))
             .ToArray();
-        var entries = EntriesOf([.. wanted.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
+        var entries = AssignEntries([.. wanted.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
         var fits = wanted.ToLookup(pair => AddressOf(pair.Port) is not { } address || entries.ContainsKey(address));
         return new LocalPortPlan(
             [.. fits[true].Select(pair => Create(pair.Task, pair.Port, entries))], entries,
@@ -59,7 +59,7 @@ internal sealed record LocalPortPlan(
         PublishedTask task, PortConfig port, ImmutableDictionary<IPAddress, IPAddress> entries)
     {
         var key = KeyOf(port);
-        IPAddress[] own = key.Address is { } address
+        IPAddress[] routerIps = key.Address is { } address
             ? [entries[address]]
             : [IPAddress.Parse(OverlayAddresses.Router4), IPAddress.Parse(OverlayAddresses.Router6)];
         return new LocalPort(key, Of(AddressFamily.InterNetwork), Of(AddressFamily.InterNetworkV6), port.Target)
@@ -67,14 +67,14 @@ internal sealed record LocalPortPlan(
             Addresses = [.. task.Addresses.SelectMany(RouterState.IpsOf)],
         };
 
-        IPAddress? Of(AddressFamily family) => own.FirstOrDefault(entry => entry.AddressFamily == family);
+        IPAddress? Of(AddressFamily family) => routerIps.FirstOrDefault(entry => entry.AddressFamily == family);
     }
 
     /// <summary>
     /// Existing mappings are kept, because connections may use them. New ones are derived from a hash, so that they are
     /// the same after a restart where possible.
     /// </summary>
-    private ImmutableDictionary<IPAddress, IPAddress> EntriesOf(HashSet<IPAddress> addresses)
+    private ImmutableDictionary<IPAddress, IPAddress> AssignEntries(HashSet<IPAddress> addresses)
     {
         var entries = Entries.RemoveRange(Entries.Keys.Where(address => !addresses.Contains(address)));
         var taken = entries.Values.ToHashSet();

@@ -63,22 +63,22 @@ public sealed class Helper
             end.CancelSoon();
         });
 
-        var names = new HelperFile<DnsTable>(_options.NamesFile, new DnsTable(), DnsTable.Read, _log);
-        var dns = CreateDnsServer(names);
+        var dnsTable = new HelperFile<DnsTable>(_options.NamesFile, new DnsTable(), DnsTable.Read, _log);
+        var dns = CreateDnsServer(dnsTable);
         using var connector = new Connector(new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
         using (var datagrams = HelperSockets.OpenDns(_options.Router, SocketType.Dgram))
         using (var streams = HelperSockets.OpenDns(_options.Router, SocketType.Stream))
         using (var plugin = _options.Plugin.Length > 0 ? HelperSockets.OpenPlugin(_options.Plugin) : null)
         {
             // The inode distinguishes this socket from that of a replacement helper.
-            var socket = FileStamp.Of(_options.Plugin)?.Inode;
+            var socketInode = FileStamp.Of(_options.Plugin)?.Inode;
             List<Task> loops =
             [
                 dns.ServeDatagramsAsync(datagrams, end.Token), dns.ServeStreamsAsync(streams, end.Token),
                 UntilReplacedAsync(end.Token),
             ];
             if (plugin is not null)
-                loops.Add(new PluginServer(Calls(connector, names), _work, _time).RunAsync(plugin, end.Token));
+                loops.Add(new PluginServer(PluginHandlers(connector, dnsTable), _work, _time).RunAsync(plugin, end.Token));
             // The previous helper is stopped only now that this one listens.
             await HelperLauncher.StopAsync(HelperRecord.Load(_options.RecordFile), _time);
             _self.Save(_options.RecordFile);
@@ -90,7 +90,7 @@ public sealed class Helper
             await Task.WhenAny(loops);
             await end.CancelAsync();
             await Task.WhenAll(loops);
-            if (_options.Plugin.Length > 0 && FileStamp.Of(_options.Plugin)?.Inode == socket)
+            if (_options.Plugin.Length > 0 && FileStamp.Of(_options.Plugin)?.Inode == socketInode)
                 File.Delete(_options.Plugin);
             using var drain = new CancellationTokenSource(DrainTimeout, _time);
             await _work.WaitUntilIdleAsync(drain.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -98,7 +98,7 @@ public sealed class Helper
         _log.Write("ends");
     }
 
-    private DnsServer CreateDnsServer(HelperFile<DnsTable> names)
+    private DnsServer CreateDnsServer(HelperFile<DnsTable> dnsTable)
     {
         var random = new Randomness();
         var servers = new HelperFile<ImmutableArray<IPEndPoint>>(
@@ -108,7 +108,7 @@ public sealed class Helper
             : null;
         var upstreams = new DnsUpstreams(new DnsForwarder(servers, random, _time), engine);
         var namespaces = new ClientNamespaces(_options.NamesFile);
-        return new(sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, random, _time);
+        return new(sender => DnsOrigin.Of(dnsTable.Current, sender, namespaces.Find), upstreams, _work, random, _time);
     }
 
     /// <summary>Completes when the PID file names another helper, or is deleted as the node leaves.</summary>
@@ -125,8 +125,8 @@ public sealed class Helper
             && (current == _self || (current is null && File.Exists(_options.RecordFile))));
     }
 
-    private PluginCalls Calls(Connector connector, HelperFile<DnsTable> names) => new(
-        connector, names, new AttachSocketClient(_options.AttachSocket, _work, _time),
+    private PluginCalls PluginHandlers(Connector connector, HelperFile<DnsTable> dnsTable) => new(
+        connector, dnsTable, new AttachSocketClient(_options.AttachSocket, _work, _time),
         new ContainerResolvers(new NetworkPrograms(_time), new ClientNamespaces(_options.NamesFile), _work, _time),
         _log);
 }

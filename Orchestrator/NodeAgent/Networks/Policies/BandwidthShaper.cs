@@ -48,27 +48,27 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         var desired = BucketsOf(tasks, mtu);
         if (!_hasLeftovers && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
             return;
-        var before = _buckets ?? [];
+        var applied = _buckets ?? [];
         _buckets = null;
         if (desired.Count > 0)
             await RequireSupportAsync(ct);
 
-        var owners = DevicesByAddress(tasks, local);
+        var devicesOf = DevicesByAddress(tasks, local);
         var links = await ListAsync(ct);
         // The interface of an ended task may still redirect to its devices, so those stay for now.
-        var inUse = links.Interfaces.Values.Where(address => !owners.ContainsKey(address))
+        var inUse = links.Interfaces.Values.Where(address => !devicesOf.ContainsKey(address))
             .Select(address => ShapingDevices.Of([address])).ToHashSet();
         var unwanted = links.Devices.Except(desired.Keys)
             .ToLookup(device => inUse.Contains(ShapingDevices.OfDevice(device)));
         var (leftovers, deleted) = (unwanted[true], unwanted[false]);
 
         await RunAsync(Ip, desired.Keys.Except(links.Devices).Select(device => $"link add {device} type ifb\n"), ct);
-        await RunAsync(ShapingDevices.Tc, desired.Except(before).Select(bucket => bucket.Value), ct);
-        await RunAsync(Ip, desired.Keys.Except(before.Keys).Select(device => $"link set {device} up\n"), ct);
+        await RunAsync(ShapingDevices.Tc, desired.Except(applied).Select(bucket => bucket.Value), ct);
+        await RunAsync(Ip, desired.Keys.Except(applied.Keys).Select(device => $"link set {device} up\n"), ct);
 
         // A redirect to a deleted device drops all packets. So redirects are removed before the device, and again
         // afterwards, because the network helper process may have connected another interface in between.
-        var changed = desired.Keys.Except(before.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
+        var changed = desired.Keys.Except(applied.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
         await RedirectAsync();
         if (deleted.Any())
         {
@@ -82,7 +82,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
             if (changed.Count == 0)
                 return;
             foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
-                if (owners.TryGetValue(address, out var devices) && changed.Contains(devices))
+                if (devicesOf.TryGetValue(address, out var devices) && changed.Contains(devices))
                     await RedirectOneAsync(link, devices.Redirect(link, desired.ContainsKey), ct);
         }
     }

@@ -11,7 +11,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
     private readonly BandwidthShaper _shaper = new(programs, router);
 
     /// <summary>The nftables rules that were last applied; null if unknown.</summary>
-    private CallerFilter? _filter;
+    private CallerFilter? _applied;
     private volatile PolicedTask[] _tasks = [];
     private volatile string _bandwidthError = "";
 
@@ -30,17 +30,17 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
     {
         if (isUnknown)
         {
-            _filter = null;
+            _applied = null;
             _shaper.Invalidate();
         }
         var tasks = PolicedTask.AllOf(desired, [.. _tasks]);
         _tasks = [.. tasks];
         var filter = CallerFilter.Of(desired.View, tasks);
-        var changes = filter.ChangesSince(_filter);
-        _filter = null;
+        var changes = filter.ChangesSince(_applied);
+        _applied = null;
         if (changes.Length > 0)
             await programs.RunAsync(router, ["nft", "-f", "-"], changes, ct);
-        _filter = filter;
+        _applied = filter;
     }
 
     /// <exception cref="NetworkException">the task has a bandwidth limit that is not in force</exception>

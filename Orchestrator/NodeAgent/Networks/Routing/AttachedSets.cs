@@ -10,7 +10,7 @@ internal sealed class AttachedSets
     internal const string From = "from";
 
     private readonly Dictionary<string, string> _chains = new(StringComparer.Ordinal);
-    private readonly HashSet<OwnAddress> _own = [];
+    private readonly HashSet<SourceAddress> _sources = [];
 
     /// <summary>"from" maps an interface to its network's chain; "own" sets list its valid source addresses.</summary>
     internal static ImmutableArray<string> Names { get; } = [From, "own4", "own6"];
@@ -38,16 +38,16 @@ internal sealed class AttachedSets
         var text = new StringBuilder();
         foreach (var (name, chain) in _chains.Where(entry => !links.ContainsKey(entry.Key)))
             Remove(From, $"\"{name}\"", $" : jump {chain}");
-        var stale = _own.Where(own => !links.ContainsKey(own.Interface)).ToArray();
+        var stale = _sources.Where(own => !links.ContainsKey(own.Interface)).ToArray();
         foreach (var own in stale)
             Remove($"own{VethPair.Family(own.Address)}", $"\"{own.Interface}\" . {own.Address}");
-        var kept = _own.Except(stale).Select(own => own.Address).ToHashSet();
+        var kept = _sources.Except(stale).Select(own => own.Address).ToHashSet();
         foreach (var address in stale.Select(own => own.Address).Distinct().Where(address => !kept.Contains(address)))
             Remove($"hairpin{VethPair.Family(address)}", $"{address} . {address}");
 
         foreach (var (name, alias) in links)
             if (Attachment.Parse(alias) is { } attachment && !IsComplete(name, attachment))
-                text.Append(new VethPair(name, "", 0, attachment).Elements());
+                text.Append(new VethPair(name, "", 0, attachment).NftCommands());
         return text.ToString();
 
         // Deleting a missing element would abort the transaction, so each is added first.
@@ -57,8 +57,8 @@ internal sealed class AttachedSets
     }
 
     private bool IsComplete(string name, Attachment attachment) =>
-        _chains.ContainsKey(name) && _own.Contains(new OwnAddress(name, attachment.Address))
-        && (attachment.Address6 is null || _own.Contains(new OwnAddress(name, attachment.Address6)));
+        _chains.ContainsKey(name) && _sources.Contains(new SourceAddress(name, attachment.Address))
+        && (attachment.Address6 is null || _sources.Contains(new SourceAddress(name, attachment.Address6)));
 
     /// <summary><c>["t1", {"jump": {"target": "net_1"}}]</c> or <c>{"concat": ["t1", "10.0.1.5"]}</c></summary>
     private void Add(JsonElement element)
@@ -68,9 +68,9 @@ internal sealed class AttachedSets
         else
         {
             var pair = element.GetProperty("concat");
-            _own.Add(new OwnAddress(pair[0].GetString()!, IPAddress.Parse(pair[1].GetString()!)));
+            _sources.Add(new SourceAddress(pair[0].GetString()!, IPAddress.Parse(pair[1].GetString()!)));
         }
     }
 
-    private readonly record struct OwnAddress(string Interface, IPAddress Address);
+    private readonly record struct SourceAddress(string Interface, IPAddress Address);
 }

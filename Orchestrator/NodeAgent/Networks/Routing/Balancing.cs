@@ -33,13 +33,13 @@ internal static class Balancing
             return targets[0] + suffix;
         var buckets = targets.Count < LargeServiceTasks ? Buckets : LargeBuckets;
         var hashes = targets.Select(target => StableHash.Of(target)).ToArray();
-        return $"jhash {family} saddr mod {buckets} seed {Seed} map " + Map(buckets, Highest);
+        return $"jhash {family} saddr mod {buckets} seed {Seed} map " + Map(buckets, TargetOf);
 
-        string Highest(int group)
+        string TargetOf(int bucket)
         {
             var best = 0;
             for (var at = 1; at < hashes.Length; at++)
-                if (Mix(hashes[at], group) > Mix(hashes[best], group))
+                if (Mix(hashes[at], bucket) > Mix(hashes[best], bucket))
                     best = at;
             return targets[best] + suffix;
         }
@@ -53,9 +53,9 @@ internal static class Balancing
         ? $"jhash {family} saddr mod {total} seed {Seed} < {part} "
         : $"numgen inc mod {total} < {part} ";
 
-    private static ulong Mix(ulong hash, int group)
+    private static ulong Mix(ulong hash, int bucket)
     {
-        var mixed = (hash ^ (ulong)group) * 0xff51afd7ed558ccd;
+        var mixed = (hash ^ (ulong)bucket) * 0xff51afd7ed558ccd;
         mixed = (mixed ^ (mixed >> 33)) * 0xc4ceb9fe1a85ec53;
         return mixed ^ (mixed >> 33);
     }

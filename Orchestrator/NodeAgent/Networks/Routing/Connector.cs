@@ -25,7 +25,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     /// <summary>Caches attachments by endpoint until the engine's next call, which usually follows at once.</summary>
     private readonly ConcurrentDictionary<string, Attachment> _created = new();
 
-    private Task? _next;
+    private Task? _queuedRepair;
 
     /// <summary>Creates the interface that the engine will move into a container.</summary>
     /// <param name="endpoint">the engine's endpoint ID</param>
@@ -85,18 +85,18 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     public Task LeaveAsync(string endpoint, CancellationToken ct)
     {
         _created.TryRemove(endpoint, out _);
-        return LeaveAllAsync(VethPair.OuterName(endpoint), ct);
+        return DeleteLinksAsync(VethPair.OuterName(endpoint), ct);
     }
 
     /// <summary>Disconnects the task's process from all its networks, if it has any.</summary>
-    public Task LeaveAsync(TaskId task, CancellationToken ct) => LeaveAllAsync(VethPair.OuterName(task), ct);
+    public Task LeaveAsync(TaskId task, CancellationToken ct) => DeleteLinksAsync(VethPair.OuterName(task), ct);
 
     /// <summary>Reconciles the sets: an engine crash or a process exit deletes interfaces without notice.</summary>
     public async Task RepairAsync(CancellationToken ct)
     {
         Task repair;
         lock (_lock)
-            repair = _next ??= RepairNextAsync();
+            repair = _queuedRepair ??= RepairNextAsync();
         await repair.WaitAsync(ct);
     }
 
@@ -108,7 +108,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
         await Task.Yield(); // lets the caller store this task first
         using var permit = await _repairing.AcquireAsync(CancellationToken.None);
         lock (_lock)
-            _next = null;
+            _queuedRepair = null;
 
         // List the sets first: a join creates its interface before it adds set elements.
         var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListAsync(set, CancellationToken.None)));
@@ -121,21 +121,21 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     /// <summary>Creates the pair. On failure, completes the partial pair; if that fails too, recreates it.</summary>
     private async Task CreateAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
     {
-        if (await TryAsync(exists: false) is null || await TryAsync(exists: true) is null)
+        if (await SetupErrorAsync(exists: false) is null || await SetupErrorAsync(exists: true) is null)
             return;
-        await LeaveAllAsync(pair.Outer, ct);
-        if (await TryAsync(exists: false) is { } error)
+        await DeleteLinksAsync(pair.Outer, ct);
+        if (await SetupErrorAsync(exists: false) is { } error)
         {
-            await LeaveAllAsync(pair.Outer, ct);
+            await DeleteLinksAsync(pair.Outer, ct);
             throw new NetworkException($"cannot join the network: {error.Message}", error);
         }
 
-        async Task<NetworkException?> TryAsync(bool exists)
+        async Task<NetworkException?> SetupErrorAsync(bool exists)
         {
             try
             {
                 var linking = LinkAsync(exists);
-                await Task.WhenAll(linking, programs.RunAfterAsync(linking, router, Nft, pair.Elements(), ct));
+                await Task.WhenAll(linking, programs.RunAfterAsync(linking, router, Nft, pair.NftCommands(), ct));
                 await configure(ct);
                 return null;
             }
@@ -147,13 +147,13 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
 
         async Task LinkAsync(bool exists)
         {
-            await programs.RunAsync(router, Ip, pair.Links(exists), ct);
+            await programs.RunAsync(router, Ip, pair.RouterCommands(exists), ct);
             await ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address))
                 .AttachAsync(programs, router, pair.Outer, ct);
         }
     }
 
-    private async Task LeaveAllAsync(string prefix, CancellationToken ct)
+    private async Task DeleteLinksAsync(string prefix, CancellationToken ct)
     {
         if (!File.Exists(router))
             return;

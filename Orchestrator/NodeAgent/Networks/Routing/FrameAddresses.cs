@@ -26,7 +26,7 @@ internal static class FrameAddresses
             meta mark 0 accept
             meta mark 0x10000 @ll,64,16 set 0x6e80
             meta mark 0x80000 @ll,64,16 set 0x6e40
-            ether daddr {{OverlayAddresses.AnyMac}} ether daddr set meta mark map @mac_of
+            ether daddr {{OverlayAddresses.PlaceholderMac}} ether daddr set meta mark map @mac_of
             meta mark set 0 fwd to "vx0"
           }
         }

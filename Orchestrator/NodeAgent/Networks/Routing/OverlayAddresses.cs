@@ -23,7 +23,7 @@ internal static class OverlayAddresses
     internal const string DnsAddress = "169.254.77.53";
 
     /// <summary>Stands for the node that received a client's request. nftables sets the real MAC on egress.</summary>
-    internal const string AnyMac = "02:73:6e:00:ff:ff";
+    internal const string PlaceholderMac = "02:73:6e:00:ff:ff";
 
     /// <summary>The VNI of the single VXLAN network that connects all routers.</summary>
     internal const int Vxlan = 29550;

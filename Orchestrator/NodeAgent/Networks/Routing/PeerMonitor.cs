@@ -14,7 +14,7 @@ internal sealed class PeerMonitor
     /// <summary>The numbers of the nodes that did not respond in the last round.</summary>
     private HashSet<int> _unresponsive = [];
 
-    public TimeSpan Pause => _unresponsive.Count == 0 ? Interval : RetryInterval;
+    public TimeSpan NextDelay => _unresponsive.Count == 0 ? Interval : RetryInterval;
 
     /// <summary>Only nodes with tasks: others may lack the router, the network namespace that answers pings.</summary>
     public static ImmutableArray<int> PeersIn(NetworkView view) =>

@@ -17,32 +17,32 @@ internal sealed class ResetSchedule(TimeSpan delay)
 
     private Dictionary<(IPEndPoint Server, IPEndPoint Client), Entry> _entries = [];
 
-    internal bool IsPending => _entries.Values.Any(entry => entry.IsRefused || entry.Sent < Attempts);
+    internal bool IsPending => _entries.Values.Any(entry => entry.WillReset || entry.Sent < Attempts);
 
     internal IEnumerable<IPAddress> Servers => _entries.Keys.Select(key => key.Server.Address);
 
     internal bool Contains(Flow flow) => _entries.ContainsKey(KeyOf(flow));
 
-    /// <param name="waiting">open connections to tasks that are or were removed; all others are forgotten</param>
-    /// <param name="isRefused">whether the router resets the connection when its client sends</param>
+    /// <param name="flows">open connections to tasks that are or were removed; all others are forgotten</param>
+    /// <param name="willReset">whether the router resets the connection when its client sends</param>
     /// <param name="now">the time of a monotonic clock</param>
     /// <returns>the connections whose clients to provoke now</returns>
-    internal List<Flow> Advance(IEnumerable<Flow> waiting, Func<Flow, bool> isRefused, TimeSpan now)
+    internal List<Flow> Advance(IEnumerable<Flow> flows, Func<Flow, bool> willReset, TimeSpan now)
     {
         var before = _entries;
         _entries = [];
         List<Flow> due = [];
-        foreach (var flow in waiting)
+        foreach (var flow in flows)
         {
-            if (!before.TryGetValue(KeyOf(flow), out var entry) || entry.IsRefused != isRefused(flow))
-                entry = new Entry(isRefused(flow), now + delay, Sent: 0);
+            if (!before.TryGetValue(KeyOf(flow), out var entry) || entry.WillReset != willReset(flow))
+                entry = new Entry(willReset(flow), now + delay, Sent: 0);
             var isDue = now >= entry.DueAt || (flow.Mark == RouterRules.ResetMark && entry.Sent == 0);
             if (isDue && entry.Sent < Attempts)
             {
                 due.Add(flow);
                 entry = entry with { DueAt = now + Interval, Sent = entry.Sent + 1 };
             }
-            else if (isDue && entry.IsRefused)
+            else if (isDue && entry.WillReset)
                 continue; // no attempt is left: the caller deletes the conntrack entry of a forgotten connection
             _entries[KeyOf(flow)] = entry;
         }
@@ -51,5 +51,5 @@ internal sealed class ResetSchedule(TimeSpan delay)
 
     private static (IPEndPoint Server, IPEndPoint Client) KeyOf(Flow flow) => (flow.ReplySource, flow.ReplyDestination);
 
-    private readonly record struct Entry(bool IsRefused, TimeSpan DueAt, int Sent);
+    private readonly record struct Entry(bool WillReset, TimeSpan DueAt, int Sent);
 }

@@ -15,7 +15,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns)
 {
     private const string OwnerTag = "swarmnet ";
-    private const string LinkNeighbor = "169.254.255.255"; // a placeholder, for the default route of table 100
+    private const string VxlanNextHop = "169.254.255.255"; // a placeholder, for the default route of table 100
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
     /// <summary>Writes only changed values, because writing some sysctls has side effects.</summary>
@@ -55,10 +55,10 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal string Netns => netns.Path;
 
     /// <summary>Checks, without starting a program, what can break without a notification on the host.</summary>
-    internal bool IsIntact() => HasLinkNeighbor() && HasDefaultRoute()
+    internal bool IsIntact() => HasVxlanNextHop() && HasDefaultRoute()
         && NamespaceThread.ReadText(settings.HostNetns, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
 
-    internal IEnumerable<string> ReadLinkNames() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/dev")
+    internal IEnumerable<string> ReadDeviceNames() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/dev")
         .Split('\n').Where(line => line.Contains(':')).Select(line => line[..line.IndexOf(':')].Trim());
 
     /// <exception cref="NetworkException">another daemon manages the host's networks</exception>
@@ -70,12 +70,12 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
                 $"the networks of this host belong to the daemon with the data directory {owner}: only one daemon per "
                 + "host can manage networks");
         var devices = owner == settings.DataDirectory ? await RouterDevicesAsync(ct) : [];
-        var (uplink, link) = (devices.GetValueOrDefault("up0"), devices.GetValueOrDefault("vx0"));
+        var (uplink, vxlan) = (devices.GetValueOrDefault("up0"), devices.GetValueOrDefault("vx0"));
         // A device that was down has lost its routes and neighbors, so it counts as incomplete. A read of /proc can
         // miss an entry, which alone must not replace the device.
-        var isIncomplete = link is not null && !HasLinkNeighbor()
-            && (await ReadAsync(["ip", "-4", "-j", "route", "show", "table", "all", "via", LinkNeighbor], ct)).IsEmpty;
-        return new(uplink is not null, uplink is { IsUp: true }, isIncomplete ? "" : link?.Alias);
+        var isIncomplete = vxlan is not null && !HasVxlanNextHop()
+            && (await ReadAsync(["ip", "-4", "-j", "route", "show", "table", "all", "via", VxlanNextHop], ct)).IsEmpty;
+        return new(uplink is not null, uplink is { IsUp: true }, isIncomplete ? "" : vxlan?.Alias);
     }
 
     /// <summary>Creates the router unless it exists, and configures it in either case.</summary>
@@ -108,34 +108,34 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     }
 
     /// <summary>Creates the VXLAN device, which must not exist yet.</summary>
-    internal async Task CreateLinkAsync(DataLink link, CancellationToken ct)
+    internal async Task CreateVxlanAsync(VxlanSpec vxlan, CancellationToken ct)
     {
         // The device's UDP socket stays in the namespace in which it is created.
-        var device = $"link add vx0 netns {netns.Path} address {OverlayAddresses.Mac(link.Self)} mtu {link.Mtu}";
-        var local = link.Local is null ? "" : $" local {link.Local}";
+        var device = $"link add vx0 netns {netns.Path} address {OverlayAddresses.Mac(vxlan.Self)} mtu {vxlan.Mtu}";
+        var local = vxlan.Local is null ? "" : $" local {vxlan.Local}";
         await programs.RunAsync(
             settings.HostNetns, Ip,
-            $"{device} type vxlan id {OverlayAddresses.Vxlan} dstport {link.Port}{local} nolearning\n", ct);
+            $"{device} type vxlan id {OverlayAddresses.Vxlan} dstport {vxlan.Port}{local} nolearning\n", ct);
         await FrameAddresses.InstallAsync(programs, netns.Path, ct);
         await programs.RunAsync(netns.Path, Ip, $"""
-            addr add {OverlayAddresses.Hop4(link.Self)}/{OverlayAddresses.HopPrefix} dev vx0
+            addr add {OverlayAddresses.Hop4(vxlan.Self)}/{OverlayAddresses.HopPrefix} dev vx0
             link set vx0 up
-            neigh replace {LinkNeighbor} lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
-            route replace default via {LinkNeighbor} dev vx0 onlink table 100
+            neigh replace {VxlanNextHop} lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
+            route replace default via {VxlanNextHop} dev vx0 onlink table 100
 
             """ + (settings.HasIpv6 ? """
             neigh replace fe80::ffff lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
             route replace default via fe80::ffff dev vx0 onlink table 100
 
             """ : ""), ct);
-        await programs.RunAsync(netns.Path, ["ip", "link", "set", "vx0", "alias", $"{link}"], "", ct);
+        await programs.RunAsync(netns.Path, ["ip", "link", "set", "vx0", "alias", $"{vxlan}"], "", ct);
     }
 
     /// <summary>Changes the MTU without interrupting traffic.</summary>
-    internal Task ResizeLinkAsync(DataLink link, CancellationToken ct) =>
-        programs.RunAsync(netns.Path, Ip, $"link set vx0 mtu {link.Mtu} alias \"{link}\"\n", ct);
+    internal Task SetVxlanMtuAsync(VxlanSpec vxlan, CancellationToken ct) =>
+        programs.RunAsync(netns.Path, Ip, $"link set vx0 mtu {vxlan.Mtu} alias \"{vxlan}\"\n", ct);
 
-    internal Task DeleteLinkAsync(CancellationToken ct) =>
+    internal Task DeleteVxlanAsync(CancellationToken ct) =>
         programs.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
 
     /// <summary>Lists the existing nftables chains, routes to other nodes, and gateway addresses.</summary>
@@ -177,13 +177,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         {
             // Processes may keep the namespace alive for a while, and the device would keep its port.
             if ((await RouterDevicesAsync(ct)).ContainsKey("vx0"))
-                await DeleteLinkAsync(ct);
+                await DeleteVxlanAsync(ct);
             await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], "", ct);
         }
     }
 
-    private bool HasLinkNeighbor() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/arp")
-        .Contains($"\n{LinkNeighbor} ", StringComparison.Ordinal);
+    private bool HasVxlanNextHop() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/arp")
+        .Contains($"\n{VxlanNextHop} ", StringComparison.Ordinal);
 
     /// <summary>The default route follows the header. The rest of the table grows with the number of tasks.</summary>
     private bool HasDefaultRoute() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/route", maxLines: 2)
@@ -268,8 +268,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
 /// <param name="Exists">the router exists, with everything that was connected to it</param>
 /// <param name="IsUp">its interface to the host is up</param>
-/// <param name="Link">the VXLAN device's <see cref="DataLink"/> as text; empty if incomplete; null if missing</param>
-internal sealed record RouterObservation(bool Exists, bool IsUp, string? Link);
+/// <param name="VxlanAlias">the VXLAN device's <see cref="VxlanSpec"/> as text; empty if incomplete; null if missing</param>
+internal sealed record RouterObservation(bool Exists, bool IsUp, string? VxlanAlias);
 
 /// <summary>The chains and routes that a previous daemon left in a router.</summary>
 internal sealed record RouterLeftovers(ImmutableArray<string> Chains, SortedDictionary<string, KernelEntry> Routes);
@@ -279,7 +279,7 @@ internal sealed record RouterLeftovers(ImmutableArray<string> Chains, SortedDict
 /// <param name="Port">the local UDP port</param>
 /// <param name="Local">the source address; null to follow the host's routes</param>
 /// <param name="Mtu">the MTU of tasks</param>
-internal sealed record DataLink(int Self, int Port, IPAddress? Local, int Mtu)
+internal sealed record VxlanSpec(int Self, int Port, IPAddress? Local, int Mtu)
 {
     /// <summary>VXLAN's overhead in bytes, including the outer headers.</summary>
     private const int Overhead4 = 50;

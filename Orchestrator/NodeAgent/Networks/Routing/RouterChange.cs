@@ -6,10 +6,10 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <param name="Forwarding">for <c>bridge -batch</c></param>
 /// <param name="Routes">for <c>ip -batch</c>: addresses that connections may soon go to</param>
 /// <param name="Rules">for <c>nft -f</c>: one transaction</param>
-/// <param name="Leftovers">for <c>ip -force -batch</c>: removes unused entries, some of which may be gone</param>
-/// <param name="FormerNetworks">chains of removed networks, which can be deleted once no interface uses them</param>
+/// <param name="Cleanup">for <c>ip -force -batch</c>: removes unused entries, some of which may be gone</param>
+/// <param name="RemovedChains">chains of removed networks, which can be deleted once no interface uses them</param>
 internal sealed record RouterChange(
-    string Forwarding, string Routes, string Rules, string Leftovers, ImmutableArray<string> FormerNetworks)
+    string Forwarding, string Routes, string Rules, string Cleanup, ImmutableArray<string> RemovedChains)
 {
     /// <summary>Limits the length of a batch line, because an error message quotes the whole line.</summary>
     private const int ElementsPerLine = 1000;
@@ -23,19 +23,19 @@ internal sealed record RouterChange(
         AddElements(rules, "delete", before.Elements.Except(after.Elements));
         AddElements(rules, "add", after.Elements.Except(before.Elements));
 
-        var former = before.Chains.Keys.Where(name => !after.Chains.ContainsKey(name)).ToLookup(IsOfNetwork);
-        foreach (var name in former[false])
+        var removed = before.Chains.Keys.Where(name => !after.Chains.ContainsKey(name)).ToLookup(IsNetworkChain);
+        foreach (var name in removed[false])
             rules.Append(DeleteChain(name));
         return new RouterChange(
             Adds(before.Forwarding, after.Forwarding), Adds(before.Routes, after.Routes), rules.ToString(),
-            Deletes(before.Routes, after.Routes), [.. former[true]]);
+            Deletes(before.Routes, after.Routes), [.. removed[true]]);
     }
 
     /// <summary>A full resync, as after a daemon start, which works whatever the router currently contains.</summary>
-    /// <param name="found">names of the existing chains</param>
-    /// <param name="left">the existing routes and addresses, each with its removal command</param>
+    /// <param name="chains">names of the existing chains</param>
+    /// <param name="routes">the existing routes and addresses, each with its removal command</param>
     internal static RouterChange FromScratch(
-        IReadOnlyCollection<string> found, SortedDictionary<string, KernelEntry> left, RouterState after)
+        IReadOnlyCollection<string> chains, SortedDictionary<string, KernelEntry> routes, RouterState after)
     {
         var rules = new StringBuilder(RouterRules.Text());
         foreach (var (name, text) in after.Chains)
@@ -43,20 +43,20 @@ internal sealed record RouterChange(
         foreach (var set in RouterRules.Sets)
             rules.Append($"flush {set.Kind} {set.Name}\n");
         AddElements(rules, "add", after.Elements);
-        foreach (var name in found.Where(name => IsOfServices(name) && !after.Chains.ContainsKey(name)))
+        foreach (var name in chains.Where(name => IsServiceChain(name) && !after.Chains.ContainsKey(name)))
             rules.Append($"delete chain inet sn {name}\n");
         return new RouterChange(
-            Adds([], after.Forwarding), Adds([], after.Routes), rules.ToString(), Deletes(left, after.Routes),
-            [.. found.Where(name => IsOfNetwork(name) && !after.Chains.ContainsKey(name))]);
+            Adds([], after.Forwarding), Adds([], after.Routes), rules.ToString(), Deletes(routes, after.Routes),
+            [.. chains.Where(name => IsNetworkChain(name) && !after.Chains.ContainsKey(name))]);
     }
 
     /// <summary>Removes a chain, for <c>nft -f</c>. Fails while the chain is referenced.</summary>
     internal static string DeleteChain(string chain) => $"flush chain inet sn {chain}\ndelete chain inet sn {chain}\n";
 
-    private static bool IsOfNetwork(string chain) => chain.StartsWith("net_", StringComparison.Ordinal);
+    private static bool IsNetworkChain(string chain) => chain.StartsWith("net_", StringComparison.Ordinal);
 
     /// <summary>The DNAT chains of virtual IPs, published ports, host ports and former tasks' addresses.</summary>
-    private static bool IsOfServices(string chain) =>
+    private static bool IsServiceChain(string chain) =>
         chain.Split('_', 2)[0] is "vip" or "pub" or "here" or "former" && chain.Contains('_', StringComparison.Ordinal);
 
     private static void AddChain(StringBuilder text, string name, string rules)

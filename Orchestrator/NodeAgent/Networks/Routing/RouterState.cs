@@ -38,7 +38,7 @@ internal sealed record RouterState(
         foreach (var network in local.Values)
             state.AddNetwork(network);
         foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
-            state.AddRoutes(task);
+            state.AddTaskRoutes(task);
 
         var serving = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
         foreach (var service in view.Services.Values)
@@ -47,7 +47,7 @@ internal sealed record RouterState(
             state.AddPrimary(route);
         state.AddSynDrops(view);
         if (!view.Names.IsEmpty) // service names are like Kubernetes Services
-            state.AddNames(view, local, mesh ?? MeshRedirect.None);
+            state.AddServiceNames(view, local, mesh ?? MeshRedirect.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port, view);
         // Other nodes may still send clients of published ports to a former task: redirect them to a local one.
@@ -106,7 +106,7 @@ internal sealed record RouterState(
         var rules = new List<string>();
         foreach (var text in network.ExtraSubnets.Prepend(network.Subnet).Append(network.Subnet6))
             if (!network.Ingress && IPNetwork.TryParse(text, out var subnet))
-                rules.Add($"{Protocol(subnet.BaseAddress)} daddr {subnet} accept");
+                rules.Add($"{IpKeyword(subnet.BaseAddress)} daddr {subnet} accept");
 
         // Other destinations are external, even if another network uses that address. This isolates the networks
         // without shadowing external addresses.
@@ -119,7 +119,7 @@ internal sealed record RouterState(
                 $"addr replace {gateway}/32 dev lo", $"addr del {gateway}/32 dev lo");
     }
 
-    private void AddRoutes(RoutedTask task)
+    private void AddTaskRoutes(RoutedTask task)
     {
         foreach (var address in task.Addresses.SelectMany(IpsOf))
         {
@@ -138,12 +138,12 @@ internal sealed record RouterState(
         var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
         var backends = starting is null ? serving : serving.DefaultIfEmpty(starting); // only while none is ready
         foreach (var endpoint in service.Endpoints.Where(endpoint => local.ContainsKey(endpoint.Network)))
-            AddVirtual(service, endpoint, backends, view.Self, mesh);
+            AddVipChains(service, endpoint, backends, view.Self, mesh);
         foreach (var port in service.Ports.Where(port => port.Published > 0))
             AddPublished(service, port, serving, view.Self);
     }
 
-    private void AddVirtual(
+    private void AddVipChains(
         RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self, MeshRedirect mesh)
     {
         var targets = Targets(serving, endpoint.Network);
@@ -155,12 +155,12 @@ internal sealed record RouterState(
                 var backends = targets.Where(ip => Family(ip) == family).Select(ip => $"{ip}").ToArray();
                 var meshRules = string.Concat((service.Http?.MeshPorts ?? [])
                     .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
-                    .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasSocketMatch)));
+                    .Select(port => ProxyRules.Mesh(port, IpKeyword(address), mesh.HasSocketMatch)));
                 if (backends.Length == 0)
                     Chains[chain] = meshRules;
                 else
-                    Chains[chain] = meshRules + Dnat("", Protocol(address), service.BySource
-                        ? Balancing.BySource(backends, Protocol(address))
+                    Chains[chain] = meshRules + Dnat("", IpKeyword(address), service.BySource
+                        ? Balancing.BySource(backends, IpKeyword(address))
                         : Balancing.RoundRobin(backends, $"{self} {chain}"));
                 Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
             }
@@ -177,7 +177,7 @@ internal sealed record RouterState(
         {
             tasks ??= view.Tasks.Values.Where(task => task.Node == view.Self).ToLookup(task => task.Service);
             var own = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(IpsOf)
-                .Select(address => $"{Protocol(address)} saddr {address} accept\n"));
+                .Select(address => $"{IpKeyword(address)} saddr {address} accept\n"));
             var addresses = service.Endpoints.SelectMany(at => new[] { Ip(at.Address), Ip(at.Address6) });
             foreach (var chain in addresses.OfType<IPAddress>().Select(VirtualChain).Where(Chains.ContainsKey))
                 Chains[chain] = $"{Chains[chain].TrimEnd()}\n{own}meta l4proto tcp drop".TrimStart();
@@ -187,18 +187,18 @@ internal sealed record RouterState(
     private void AddPrimary(PrimaryRoute route)
     {
         var chain = VirtualChain(route.Address);
-        Chains[chain] = route.Target is null ? "" : Dnat("", Protocol(route.Address), $"{route.Target}");
+        Chains[chain] = route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}");
         Elements.Add(new RuleElement($"inet sn vip{Family(route.Address)}", $"{route.Address}", $"goto {chain}"));
     }
 
     private static string VirtualChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
 
-    private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
+    private void AddServiceNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
     {
         var backends = new NameBackends(view);
         foreach (var name in view.Names.Values)
-            if (name.Address is { } both && local.TryGetValue(both.Network, out var network))
-                foreach (var address in IpsOf(both).Where(address => Family(address) == 4 || !network.HidesIpv6))
+            if (name.Address is { } vip && local.TryGetValue(vip.Network, out var network))
+                foreach (var address in IpsOf(vip).Where(address => Family(address) == 4 || !network.HidesIpv6))
                 {
                     var chain = VirtualChain(address);
                     Chains[chain] = NameChain.Of(name, address, backends, mesh, $"{view.Self} {chain}");
@@ -230,7 +230,7 @@ internal sealed record RouterState(
             var backends = targets.Where(target => Family(target.Address) == family)
                 .Select(target => $"{target.Address} . {target.Port}").ToArray();
             if (backends.Length > 0)
-                rules.Add(Translation(backends, family, protocol, service.BySource, $"{self} {chain} {family}"));
+                rules.Add(PortDnat(backends, family, protocol, service.BySource, $"{self} {chain} {family}"));
         }
         Chains[chain] = string.Join('\n', rules);
         Elements.Add(new RuleElement("inet sn pub", $"{protocol} . {port.Published}", $"goto {chain}"));
@@ -261,7 +261,7 @@ internal sealed record RouterState(
         foreach (var targets in serving.SelectMany(IngressIpsOf).GroupBy(Family))
         {
             var chain = $"former_{former.Key}_{targets.Key}";
-            Chains[chain] = Dnat("", Protocol(targets.First()),
+            Chains[chain] = Dnat("", IpKeyword(targets.First()),
                 Balancing.RoundRobin([.. targets.Select(target => $"{target}")], $"{self} {chain}"));
             foreach (var address in former.Where(address => Family(address) == targets.Key))
                 Elements.Add(new RuleElement($"inet sn former{targets.Key}", $"{address}", $"goto {chain}"));
@@ -275,14 +275,14 @@ internal sealed record RouterState(
             var family = Family(entry);
             var protocol = ProtocolName.Of(port.Key.Protocol);
             var chain = $"here_{protocol}_{port.Key.Number}_{entry}".Replace(':', '-');
-            Chains[chain] = Translation([$"{target} . {port.Target}"], family, protocol, bySource: false, "");
+            Chains[chain] = PortDnat([$"{target} . {port.Target}"], family, protocol, bySource: false, "");
             foreach (var address in new[] { entry, UplinkRange.FallbackOf(entry).Translate(entry) })
                 Elements.Add(new RuleElement(
                     $"inet sn here{family}", $"{address} . {protocol} . {port.Key.Number}", $"goto {chain}"));
         }
     }
 
-    private static string Translation(string[] targets, int family, string protocol, bool bySource, string seed)
+    private static string PortDnat(string[] targets, int family, string protocol, bool bySource, string seed)
     {
         var ip = family == 4 ? "ip" : "ip6";
         var to = bySource ? Balancing.BySource(targets, ip) : Balancing.RoundRobin(targets, seed);
@@ -315,7 +315,7 @@ internal sealed record RouterState(
 
     private static int Family(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4;
 
-    private static string Protocol(IPAddress address) => Family(address) == 4 ? "ip" : "ip6";
+    private static string IpKeyword(IPAddress address) => Family(address) == 4 ? "ip" : "ip6";
 }
 
 /// <summary>An element of a set, or of a map when it has a value.</summary>

@@ -24,7 +24,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Default ranges that the host keeps only for established connections.</summary>
     private readonly HashSet<UplinkRange> _draining = [];
 
-    private bool _hasFormerRange;
+    private bool _wasDraining;
 
     internal UplinkRange Range4 { get; private set; } = UplinkRange.Default4;
 
@@ -34,7 +34,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     /// Whether <see cref="ApplyAsync"/> has nothing to do unless routes change. Otherwise the caller must poll: the
     /// kernel reports neither the end of a draining connection nor a change of iptables-legacy rules.
     /// </summary>
-    internal bool IsConverged() => !_hasFormerRange && !IsBlocked(Range4);
+    internal bool IsConverged() => !_wasDraining && !IsBlocked(Range4);
 
     /// <summary>Chooses and configures the ranges. Idempotent.</summary>
     /// <param name="assigned">the addresses that <c>sn0</c> has</param>
@@ -44,7 +44,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
         Range4 = await ChooseAsync(UplinkRange.Default4, assigned, ct);
         if (settings.HasIpv6)
             Range6 = await ChooseAsync(UplinkRange.Default6, assigned, ct);
-        _hasFormerRange = _draining.Count > 0;
+        _wasDraining = _draining.Count > 0;
         UplinkRange[] ranges = settings.HasIpv6 ? [Range4, Range6] : [Range4];
         await programs.RunAsync(settings.HostNetns, Ip, string.Concat(ranges.Select(HostCommands)), ct);
         await programs.RunAsync(router, Ip, string.Concat(ranges.Select(RouterCommands)), ct);
@@ -60,7 +60,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
                 continue;
             await programs.RunAsync(
                 settings.HostNetns, ["ip", range.IsIpv6 ? "-6" : "-4", "-batch", "-"],
-                $"route flush {range.Entries} dev sn0\naddr del {range.Host}/{range.LinkPrefix} dev sn0\n", ct);
+                $"route flush {range.DnatTargets} dev sn0\naddr del {range.Host}/{range.LinkPrefix} dev sn0\n", ct);
         }
         _draining.Clear();
     }
@@ -73,7 +73,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
 
     private static string HostCommands(UplinkRange range) => $"""
         addr replace {range.Host}/{range.LinkPrefix} dev sn0{(range.IsIpv6 ? " nodad" : "")}
-        route replace {range.Entries} via {range.Router} dev sn0 onlink
+        route replace {range.DnatTargets} via {range.Router} dev sn0 onlink
 
         """;
 

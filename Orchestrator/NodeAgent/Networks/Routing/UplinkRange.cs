@@ -5,8 +5,8 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>The IPv4 or IPv6 addresses of the veth pair between a host and its router (overlay namespace).</summary>
 /// <param name="Block">the prefix that contains all addresses of this record</param>
-/// <param name="Entries">DNAT targets in the router: one for each host address on which a port is published</param>
-internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Router, IPNetwork Entries)
+/// <param name="DnatTargets">DNAT targets in the router: one for each host address on which a port is published</param>
+internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Router, IPNetwork DnatTargets)
 {
     internal const string FallbackRouter4 = "192.88.99.130";
     internal const string FallbackRouter6 = "fd77:6e5c:91a3::2";
@@ -40,7 +40,7 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
         address.AddressFamily == AddressFamily.InterNetworkV6 ? Fallback6 : Fallback4;
 
     /// <summary>Whether the host translates published ports to this address.</summary>
-    internal bool IsDnatTarget(IPAddress address) => address.Equals(Router) || Entries.Contains(address);
+    internal bool IsDnatTarget(IPAddress address) => address.Equals(Router) || DnatTargets.Contains(address);
 
     /// <summary>The address that has the same offset in this range as an address has in the default range.</summary>
     internal IPAddress Translate(IPAddress address)

@@ -47,7 +47,7 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
 
     /// <summary>For <c>ip -batch</c> in the router's namespace.</summary>
     /// <param name="exists">the pair already exists, and may be partly configured</param>
-    internal string Links(bool exists)
+    internal string RouterCommands(bool exists)
     {
         var (a, text) = (Attachment, new StringBuilder());
         if (!exists)
@@ -68,7 +68,7 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
 
     /// <summary>For <c>nft -f</c> in the router's namespace. Idempotent. Adds the pair to the map <c>from</c> (its
     /// network's chain) and the sets <c>own</c> (anti-spoofing) and <c>hairpin</c> (NAT for calls to itself).</summary>
-    internal string Elements()
+    internal string NftCommands()
     {
         var text = new StringBuilder();
         text.AppendLine($"add element inet sn from {{ \"{Outer}\" : jump net_{Attachment.Network} }}");

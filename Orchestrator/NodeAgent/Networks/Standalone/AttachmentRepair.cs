@@ -23,7 +23,7 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
     private readonly Signal _wake = new(agent.Clock);
 
     /// <summary>When each orphaned interface was first seen, by the prefix of its endpoint ID.</summary>
-    private Dictionary<string, long> _unknown = [];
+    private Dictionary<string, long> _orphans = [];
 
     private volatile bool _hasNetworks;
 
@@ -47,7 +47,7 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
         {
             failures = await RepairAsync(engine, ct) ? 0 : failures + 1;
             await _wake.WaitAsync(
-                failures > 0 ? Retry.Delay(failures, 0) : _unknown.Count > 0 ? Recheck : Interval, ct);
+                failures > 0 ? Retry.Delay(failures, 0) : _orphans.Count > 0 ? Recheck : Interval, ct);
         }
     }
 
@@ -55,27 +55,27 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
     {
         try
         {
-            await RemoveUnknownAsync(engine, ct);
+            await RemoveOrphansAsync(engine, ct);
             return known.Current?.Networks.Values.Any(network => network.Attachable) != true
                 || await engine.RestartFailedAsync(ct);
         }
         catch (Exception e) when (e is RuntimeException or NetworkException)
         {
-            _unknown = [];
+            _orphans = [];
             LogCheckFailed(e.Message);
             return false;
         }
     }
 
     /// <summary>An engine that exits while it creates or deletes an endpoint never completes the call.</summary>
-    private async Task RemoveUnknownAsync(IEngineAttachments engine, CancellationToken ct)
+    private async Task RemoveOrphansAsync(IEngineAttachments engine, CancellationToken ct)
     {
         var now = agent.Clock.GetTimestamp();
         var interfaces = await agent.Network.EndpointsAsync(ct);
         var endpoints = interfaces.IsEmpty ? [] : await engine.EndpointsAsync(ct);
-        _unknown = interfaces.Where(prefix => !endpoints.Any(id => id.StartsWith(prefix, StringComparison.Ordinal)))
-            .ToDictionary(prefix => prefix, prefix => _unknown.GetValueOrDefault(prefix, agent.Clock.GetTimestamp()));
-        foreach (var (prefix, _) in _unknown.Where(entry => agent.Clock.GetElapsedTime(entry.Value, now) >= Grace))
+        _orphans = interfaces.Where(prefix => !endpoints.Any(id => id.StartsWith(prefix, StringComparison.Ordinal)))
+            .ToDictionary(prefix => prefix, prefix => _orphans.GetValueOrDefault(prefix, agent.Clock.GetTimestamp()));
+        foreach (var (prefix, _) in _orphans.Where(entry => agent.Clock.GetElapsedTime(entry.Value, now) >= Grace))
         {
             await agent.Network.ReleaseAsync(new TaskId(prefix), ct);
             LogRemoved(prefix);

@@ -19,33 +19,33 @@ internal sealed partial class StandaloneDnsNames(AgentContext agent, StandaloneA
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestNames");
     private readonly Signal _changed = new(agent.Clock);
-    private volatile ImmutableSortedDictionary<string, RoutedTask>? _seen;
+    private volatile ImmutableSortedDictionary<string, RoutedTask>? _lastAttached;
 
     public void OnNetworksChanged()
     {
-        if (!ReferenceEquals(known.Current?.Attached, _seen))
+        if (!ReferenceEquals(known.Current?.Attached, _lastAttached))
             _changed.Set();
     }
 
     public async Task RunAsync(IEngineAttachments engine, CancellationToken ct)
     {
         var retries = 0;
-        long? checkedAll = null;
+        long? lastFullCheck = null;
         while (true)
         {
             var attached = known.Current?.Attached;
-            retries = ReferenceEquals(attached, _seen) ? retries + 1 : 1;
-            _seen = attached;
+            retries = ReferenceEquals(attached, _lastAttached) ? retries + 1 : 1;
+            _lastAttached = attached;
             if (attached is null or { IsEmpty: true })
             {
                 await _changed.WaitAsync(ct);
                 continue;
             }
-            var checksAll = checkedAll is not { } last || agent.Clock.GetElapsedTime(last) >= Interval;
+            var checksAll = lastFullCheck is not { } last || agent.Clock.GetElapsedTime(last) >= Interval;
             RoutedTask[] due = [.. attached.Values.Where(container => checksAll || container.Name.Length == 0)];
             var isDone = await ReportAsync(engine, due, ct);
             if (isDone && checksAll)
-                checkedAll = agent.Clock.GetTimestamp();
+                lastFullCheck = agent.Clock.GetTimestamp();
             await _changed.WaitAsync(isDone || RetryStep * retries > Interval ? Interval : RetryStep * retries, ct);
         }
     }

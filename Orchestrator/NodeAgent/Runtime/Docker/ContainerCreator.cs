@@ -16,10 +16,10 @@ internal sealed partial class ContainerCreator(
     private static readonly TimeSpan CreateTimeout = TimeSpan.FromSeconds(50);
 
     private readonly ImageFetcher _images = new(client, time, images);
-    private readonly SharedContainers _sources = new(client, cluster);
+    private readonly SharedContainers _shared = new(client, cluster);
     private readonly NetworkJoins _joins = new(client);
     private readonly EngineVolumes _volumes = new(client, cluster);
-    private readonly VolumeSetup _setup = new(client);
+    private readonly VolumeSetup _volumeSetup = new(client);
 
     public EngineNetworks Networks { get; } = new(client, cluster, log);
 
@@ -42,7 +42,7 @@ internal sealed partial class ContainerCreator(
         {
             // A task that waits for a shared container retries often: pull a missing image now, but refresh it later.
             await _images.FetchAsync(task, ct);
-            await _sources.FindAsync(task.Shared, ct);
+            await _shared.FindAsync(task.Shared, ct);
         }
         await _images.RefreshAsync(task, ct);
         if (ImageUser.IsNeeded(task) || VolumeSetup.IsNeeded(task))
@@ -50,23 +50,23 @@ internal sealed partial class ContainerCreator(
         if (ImageUser.IsNeeded(task))
             body.User = ImageUser.Resolve(task, await client.RequestAsync(
                 (docker, token) => docker.Images.InspectImageAsync(body.Image!, token), ct));
-        var sources = await _sources.FindAsync(task.Shared, ct);
+        var sources = await _shared.FindAsync(task.Shared, ct);
         ContainerMapper.AddShared(body.HostConfig!, sources);
-        Dictionary<string, EndpointSettings> joins = [];
+        Dictionary<string, EndpointSettings> toConnect = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
-            joins = ContainerMapper.AddNetworks(
+            toConnect = ContainerMapper.AddNetworks(
                 body, task.Networks, await Networks.CreateAsync(task.Networks, ct), api);
         await _volumes.RequireAsync(task, ct);
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
-        var volumes = await _setup.LocateAsync(task, ct);
+        var volumes = await _volumeSetup.LocateAsync(task, ct);
         var id = await Subpaths.CreateAsync(
-            task, volumes, emulatesSubpaths, () => CreateSharingAsync(task, body, sources, ct));
+            task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sources, ct));
         // Checked again: another task may have created the volume while the image was pulled.
         await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
         await VolumeSetup.ApplyAsync(task, volumes, ct);
         await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
         await _volumes.ReportIgnoredOptionsAsync(task, ct);
-        await _joins.JoinAsync(id, joins, ct);
+        await _joins.JoinAsync(id, toConnect, ct);
         return id;
     }
 
@@ -80,7 +80,7 @@ internal sealed partial class ContainerCreator(
     }
 
     /// <summary>Engines report a just-removed shared container with various errors, so it is looked up again.</summary>
-    private async Task<string> CreateSharingAsync(
+    private async Task<string> CreateWithSharedAsync(
         RuntimeTask task, CreateContainerParameters body, IReadOnlyList<SharedContainer> sources, CancellationToken ct)
     {
         try
@@ -89,7 +89,7 @@ internal sealed partial class ContainerCreator(
         }
         catch (RuntimeException e) when (sources.Count > 0 && e.Status() is not null)
         {
-            var current = await _sources.FindAsync(task.Shared, ct);
+            var current = await _shared.FindAsync(task.Shared, ct);
             if (current.Select(source => source.Id).SequenceEqual(sources.Select(source => source.Id)))
                 throw;
             throw new RuntimeException(RuntimeFailure.Pending,
@@ -133,7 +133,7 @@ internal sealed partial class ContainerCreator(
     {
         if (await client.FindContainerAsync(task.Name, ct) is not { } existing) // the conflict had another cause
         {
-            await RequireVolumesAsync(task, conflict, ct);
+            await CheckVolumeDriversAsync(task, conflict, ct);
             throw new RuntimeException(
                 RuntimeFailure.Unavailable, $"container {task.Name} is being removed: {conflict.Message}");
         }
@@ -146,7 +146,7 @@ internal sealed partial class ContainerCreator(
     }
 
     /// <exception cref="RuntimeException">Rejected: a volume of that name exists with another driver</exception>
-    private async Task RequireVolumesAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
+    private async Task CheckVolumeDriversAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
     {
         var mounts = task.Container.Mounts.RemoveAll(mount => mount.Volume?.Driver is not { Name.Length: > 0 });
         if (mounts.IsEmpty)

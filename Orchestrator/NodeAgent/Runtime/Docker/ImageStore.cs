@@ -105,7 +105,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         try
         {
             var stored = await _engine.FindAsync(name, ct) ?? throw Rejected("the engine did not store the image");
-            await RecordAsync(EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature }, ct);
+            await RecordPushAsync(EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature }, ct);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
         {
@@ -341,23 +341,23 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     }
 
     /// <summary>The latest push takes the user's tag; in the engine too, unless a host image has that tag.</summary>
-    private async Task RecordAsync(ImageRecord added, CancellationToken ct)
+    private async Task RecordPushAsync(ImageRecord added, CancellationToken ct)
     {
         var tag = added.Tag;
         var known = _records.Entries.Find(entry => entry.Pushed == added.Pushed);
-        var takesTag = added.TaggedAt > 0
+        var isLatestPush = added.TaggedAt > 0
             && !_records.Entries.Any(entry => entry.Tag == tag && entry.TaggedAt > added.TaggedAt);
-        var ownsTag = takesTag && (await _engine.FindAsync(tag, ct) is not { } tagged || OwnsTag(tag, tagged.ID));
+        var ownsTag = isLatestPush && (await _engine.FindAsync(tag, ct) is not { } tagged || OwnsTag(tag, tagged.ID));
         if (ownsTag)
             await _engine.TagAsync(added.Id, tag, ct);
-        added = takesTag
+        added = isLatestPush
             ? added with { OwnsTag = ownsTag }
             : added with
             {
                 TaggedAt = known?.TaggedAt ?? 0, Signature = known?.Signature ?? "", OwnsTag = known?.OwnsTag ?? false,
             };
         _records.Update(all => all.Where(entry => entry.Pushed != added.Pushed)
-            .Select(entry => takesTag && entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry)
+            .Select(entry => isLatestPush && entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry)
             .Append(added));
     }
 
@@ -387,14 +387,14 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var before = _records.Entries;
         if (await _engine.FindAsync(name, ct) is { } found)
             return found;
-        if (await RestoreNameAsync(name, ct) is { } restored)
+        if (await RecoverPrunedAsync(name, ct) is { } restored)
             return restored;
         _records.Remove(before.Where(entry => entry.Name == name));
         return null;
     }
 
     /// <summary>Undoes the engine's prune, which untags a pinned image, or removes both pin and image.</summary>
-    private async Task<ImageInspectResponse?> RestoreNameAsync(string name, CancellationToken ct)
+    private async Task<ImageInspectResponse?> RecoverPrunedAsync(string name, CancellationToken ct)
     {
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
         if (_records.Entries.FindLast(entry => entry.Name == name && entry.Pushed.Length > 0) is not { } known)

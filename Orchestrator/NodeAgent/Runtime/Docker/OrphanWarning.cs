@@ -21,8 +21,8 @@ internal static class OrphanWarning
             || Path.GetFileName(request.Command[0]) is not ("sh" or "ash" or "bash" or "dash" or "zsh"))
             return null;
         var state = (await engine.FindContainerAsync(containerId, ct))?.State;
-        if (state is null || DockerTaskAccess.ProcessOf(containerId, (int)state.Pid) is not { } first)
+        if (state is null || DockerTaskAccess.ProcessOf(containerId, (int)state.Pid) is not { } init)
             return null;
-        return ProcFiles.TryRead($"/proc/{first.Pid}/comm").TrimEnd() is "postgres" or "postmaster" ? Text : null;
+        return ProcFiles.TryRead($"/proc/{init.Pid}/comm").TrimEnd() is "postgres" or "postmaster" ? Text : null;
     }
 }

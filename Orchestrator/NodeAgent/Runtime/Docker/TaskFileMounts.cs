@@ -26,6 +26,6 @@ internal static class TaskFileMounts
     /// A bind cannot hold a colon. Since Engine 25 it also inherits <c>noexec</c>, which only the remount of a
     /// non-recursive read-only mount drops.
     /// </summary>
-    private static bool NeedsMount(TaskFolder folder, HostedFile file) =>
+    private static bool NeedsMount(TaskFolder folder, MountedFile file) =>
         file.Target.Contains(':') || (folder.IsNoExec && file.IsExecutable);
 }

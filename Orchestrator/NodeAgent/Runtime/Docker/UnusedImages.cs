@@ -18,8 +18,8 @@ internal static class UnusedImages
     public static IEnumerable<UnusedImage> Find(
         IReadOnlyList<ImageRecord> tracked, IEnumerable<ImagesListResponse> listed, IReadOnlyList<string> needed)
     {
-        var names = needed.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
-        string[] ids =
+        var neededNames = needed.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+        string[] neededIds =
         [
             .. needed.Select(WithoutAlgorithm)
                 .Where(id => id.Length >= ShortIdDigits && id.All(char.IsAsciiHexDigitLower)),
@@ -35,10 +35,10 @@ internal static class UnusedImages
             // The containerd image store also lists digests as tags.
             string[] tags =
                 [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsImmutable(tag))];
-            var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(names.Contains)
-                || (ImageName.IsImmutable(name) && names.Contains(name))
-                || group.Any(entry => entry.CopyOf is { } original && names.Contains(original));
-            if (isNeededByName || ids.Any(prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal)))
+            var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(neededNames.Contains)
+                || (ImageName.IsImmutable(name) && neededNames.Contains(name))
+                || group.Any(entry => entry.CopyOf is { } original && neededNames.Contains(original));
+            if (isNeededByName || neededIds.Any(prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal)))
                 continue;
             if (NamesToRemove([.. group], tags, tracked) is { IsEmpty: false } removable)
                 yield return new UnusedImage([.. group], removable);

@@ -26,18 +26,18 @@ internal sealed class VolumeSetup(EngineClient client)
         var located = ImmutableArray.CreateBuilder<HostVolume>();
         foreach (var mount in task.Container.Mounts.Where(entry => IsNeeded(task, entry)))
         {
-            var isChanged = NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount);
+            var needsChange = NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount);
             var volume = await FindOrCreateAsync(mount, ct);
             if (volume is not { Driver: "local", Options: null or { Count: 0 } })
             {
-                if (isChanged && !mount.IsScratch())
+                if (needsChange && !mount.IsScratch())
                     task.Notify($"volume {EngineNames.DisplayName(mount.Source)} keeps its group and mode, because "
                         + "it has driver options or another driver than local");
             }
             else if (Directory.Exists(volume.Mountpoint))
                 located.Add(new HostVolume(mount, volume.Mountpoint, NeedsMode(mount, volume),
                     NeedsGroup(task, mount) || MustKeepGroup(task, mount, volume.Mountpoint)));
-            else if (isChanged)
+            else if (needsChange)
                 throw new RuntimeException(RuntimeFailure.Rejected,
                     $"cannot set the group or mode of volume {EngineNames.DisplayName(mount.Source)}: "
                     + $"swarmnet cannot reach {volume.Mountpoint}: run it as root on the engine's host");

@@ -40,9 +40,9 @@ internal sealed class VolumeSubpaths(string root)
         var pins = isEmulated ? PinsOf(task.Name) : "";
         try
         {
-            Guard(() => CreatePlaceholders(pins, accessible.Length));
+            RejectOnIoError(() => CreatePlaceholders(pins, accessible.Length));
             var id = await create();
-            Guard(() => Record(id, pins, accessible));
+            RejectOnIoError(() => Record(id, pins, accessible));
             return id;
         }
         catch
@@ -149,7 +149,7 @@ internal sealed class VolumeSubpaths(string root)
         }
     }
 
-    private static void Guard(Action work)
+    private static void RejectOnIoError(Action work)
     {
         try
         {

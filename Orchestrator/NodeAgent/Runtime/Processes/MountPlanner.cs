@@ -6,7 +6,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Resolves the mounts of a task that runs as a host process, without Docker, to host directories.</summary>
-internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver states)
+internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver observer)
 {
     /// <summary>Root runs programs from these in the task's mount namespace before it switches the user.</summary>
     private static readonly ImmutableArray<string> SystemDirectories =
@@ -73,9 +73,9 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsReserved(plan)));
 
     /// <summary>A created task will write to the volume: all containers of a pod are created before any runs.</summary>
-    private bool IsReserved(MountPlan plan) => states.All().Any(other =>
+    private bool IsReserved(MountPlan plan) => observer.All().Any(other =>
         other.Sandbox.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
-        && states.Observe(other).State == ContainerState.Created);
+        && observer.Observe(other).State == ContainerState.Created);
 
     private MountPlan Plan(RuntimeTask task, Mount mount, int index)
     {
@@ -91,7 +91,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         if (mount.Type == MountType.Bind)
             return plan;
         if (mount.Source.Length == 0)
-            return plan with { Source = Path.Combine(states.At(task.TaskId.Value).Path, $"volume.{index}") };
+            return plan with { Source = Path.Combine(observer.At(task.TaskId.Value).Path, $"volume.{index}") };
         return plan with
         {
             Source = volumes.DataOf(mount.Source),
@@ -102,7 +102,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
     }
 
     /// <summary>Mounts a file that the client uploaded as a subpath of its directory.</summary>
-    private static Mount AsMount(HostedFile upload) => new()
+    private static Mount AsMount(MountedFile upload) => new()
     {
         Type = MountType.Bind, Source = Path.GetDirectoryName(upload.Path)!, Target = upload.Target, ReadOnly = true,
         Volume = new VolumeOptions { Subpath = Path.GetFileName(upload.Path) },
@@ -130,7 +130,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
         mount.Type == MountType.Bind && !(mount.Source.StartsWith('/') && Directory.Exists(mount.Source));
 
     private IEnumerable<MountPlan> MountsOf(SharedSource source) =>
-        states.Plan(source.TaskId.Value)?.Sandbox.Mounts
+        observer.Plan(source.TaskId.Value)?.Sandbox.Mounts
             .Select(mount => mount with { ReadOnly = mount.ReadOnly || source.Dependency.ReadOnly })
         ?? throw RuntimeException.WaitingFor(source.Dependency);
 

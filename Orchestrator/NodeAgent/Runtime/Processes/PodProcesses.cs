@@ -36,7 +36,7 @@ internal sealed class PodProcesses(ProcessObserver states)
     }
 
     /// <param name="task">the original task, not the result of <see cref="AsTask"/></param>
-    internal static ProcessPlan WithOwner(ProcessPlan plan, RuntimeTask task) =>
+    internal static ProcessPlan WithPodIdentity(ProcessPlan plan, RuntimeTask task) =>
         task.Pod is { NameInPod.Length: > 0 } role
             ? plan with { Pod = task.TaskId.Value, NameInPod = role.NameInPod } : plan;
 

@@ -14,8 +14,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly ProcessRuntimeOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly ProcessObserver _states;
-    private readonly SandboxPlanner _namespaces;
+    private readonly ProcessObserver _observer;
+    private readonly SandboxPlanner _sandboxes;
     private readonly ProcessVolumes _volumes;
     private readonly MountPlanner _mounts;
     private readonly TaskStopper _stopper;
@@ -30,11 +30,11 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public ProcessRuntime(ProcessRuntimeOptions options, TimeProvider time, ILogger log)
     {
         (_options, _time, _log) = (options, time, log);
-        _states = new ProcessObserver(options);
-        _namespaces = new SandboxPlanner(_states);
+        _observer = new ProcessObserver(options);
+        _sandboxes = new SandboxPlanner(_observer);
         _volumes = new ProcessVolumes(options.VolumeRoot, time);
-        _mounts = new MountPlanner(_volumes, _states);
-        _stopper = new TaskStopper(_states, time);
+        _mounts = new MountPlanner(_volumes, _observer);
+        _stopper = new TaskStopper(_observer, time);
         _feed = new ChangeFeed(options.Root, time);
         _health = new HealthMonitor(_feed, time);
         _launcher = new ShimLauncher(options, time);
@@ -42,7 +42,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 
     public string Kind => "process";
 
-    internal ProcessTaskAccess Access => new(_options, _states);
+    internal ProcessTaskAccess Access => new(_options, _observer);
 
     public Task<NodeDescription> DescribeAsync(CancellationToken ct) =>
         Task.FromResult(HostInventory.Describe() with { Volumes = Inventory() });
@@ -59,7 +59,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         await _planning.WaitAsync(ct);
         try
         {
-            if (_states.Plan(id) is null)
+            if (_observer.Plan(id) is null)
                 CreateTask(task, original);
             return id;
         }
@@ -77,14 +77,14 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
         using var taskLock = await _locks.EnterAsync(containerId, ct);
-        var plan = _states.Require(containerId);
-        var observed = _states.Observe(plan);
+        var plan = _observer.Require(containerId);
+        var observed = _observer.Observe(plan);
         if (observed.State == ContainerState.Created)
         {
-            _namespaces.RequireOwner(plan.Sandbox);
+            _sandboxes.RequireOwner(plan.Sandbox);
             _volumes.Verify(plan.Sandbox.Mounts);
-            var shimError = await _launcher.LaunchAsync(_states.At(containerId), plan, ct);
-            observed = _states.Observe(plan);
+            var shimError = await _launcher.LaunchAsync(_observer.At(containerId), plan, ct);
+            observed = _observer.Observe(plan);
             if (observed.State == ContainerState.Created)
                 throw new RuntimeException(RuntimeFailure.Unavailable,
                     $"the supervisor of the task did not start: {shimError}");
@@ -100,13 +100,13 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         using (await _locks.EnterAsync(containerId, ct))
         {
-            var plan = _states.Require(containerId);
-            if (_states.Observe(plan).State == ContainerState.Exited)
+            var plan = _observer.Require(containerId);
+            if (_observer.Observe(plan).State == ContainerState.Exited)
             {
                 await _health.RemoveAsync(containerId);
                 await _stopper.WaitForShimAsync(plan, ct);
                 TaskStopper.KillLeftovers(plan);
-                new PodProcesses(_states).Reset(containerId);
+                new PodProcesses(_observer).Reset(containerId);
             }
         }
         await StartAsync(containerId, ct);
@@ -116,20 +116,20 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         // Wait for a start in progress, but do not hold the lock during the grace period.
         (await _locks.EnterAsync(containerId, ct)).Dispose();
-        if (_states.Plan(containerId) is { } plan)
+        if (_observer.Plan(containerId) is { } plan)
             await _stopper.StopAsync(plan, grace, ct);
     }
 
     public async Task RemoveAsync(string containerId, CancellationToken ct)
     {
         using var taskLock = await _locks.EnterAsync(containerId, ct);
-        if (_states.Plan(containerId) is not { } plan)
+        if (_observer.Plan(containerId) is not { } plan)
             return;
         await _health.RemoveAsync(containerId);
         await _stopper.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
         TaskStopper.KillLeftovers(plan);
         await _stopper.WaitForShimAsync(plan, ct);
-        var directory = _states.At(containerId);
+        var directory = _observer.At(containerId);
         try
         {
             // Delete the spec first, so that an interrupted removal leaves nothing that looks like a task.
@@ -146,8 +146,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public async Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
-        var plan = _states.Require(containerId);
-        var observed = _states.Observe(plan);
+        var plan = _observer.Require(containerId);
+        var observed = _observer.Observe(plan);
         if (observed.State != ContainerState.Running)
             throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
         try
@@ -161,36 +161,36 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     }
 
     public Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
-        Task.FromResult(_states.Plan(containerId) is { } plan ? Observe(plan) : null);
+        Task.FromResult(_observer.Plan(containerId) is { } plan ? Observe(plan) : null);
 
     public Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct) =>
-        Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _states.All().Select(Observe)]);
+        Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _observer.All().Select(Observe)]);
 
     /// <remarks>The ids of a pod's other containers begin with the task's.</remarks>
     public Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct) =>
         Task.FromResult<IReadOnlyList<ContainerObservation>>(
-            [.. _states.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);
+            [.. _observer.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);
 
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        var sweep = new TaskSweep(_states, Observe);
+        var sweep = new TaskSweep(_observer, Observe);
         await foreach (var change in _feed.WatchAsync(_options.SweepPeriod, sweep.FindChanged, ct))
             yield return change;
     }
 
     public IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct)
     {
-        var directory = _states.At(container.ContainerId);
+        var directory = _observer.At(container.ContainerId);
         return new ProcessLogReader(directory, HasEnded, _time).ReadAsync(options, ct);
 
         bool HasEnded() =>
-            _states.Plan(container.ContainerId) is not { } plan || _states.Observe(plan).State == ContainerState.Exited;
+            _observer.Plan(container.ContainerId) is not { } plan || _observer.Observe(plan).State == ContainerState.Exited;
     }
 
     public Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
     {
-        var plan = _states.Require(containerId);
-        var run = RunRecord.Load(_states.At(containerId).RunFile);
+        var plan = _observer.Require(containerId);
+        var run = RunRecord.Load(_observer.At(containerId).RunFile);
         return Task.FromResult(TaskUsage.Read(plan, run));
     }
 
@@ -246,22 +246,22 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var unenforced = string.Join(", ", _cgroups.Value.Unenforced(task.Limits));
         if (unenforced.Length > 0 && Interlocked.Exchange(ref _warned, 1) == 0)
             LogUnenforced(unenforced);
-        var ports = new PodProcesses(_states).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
-        var ns = _namespaces.Plan(task) with { Mounts = _mounts.Plan(task) };
+        var ports = new PodProcesses(_observer).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
+        var sandbox = _sandboxes.Plan(task) with { Mounts = _mounts.Plan(task) };
         var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
-        var plan = PodProcesses.WithOwner(planner.Plan(task, ns, ports), original);
+        var plan = PodProcesses.WithPodIdentity(planner.Plan(task, sandbox, ports), original);
         var account = planner.Account(task.Container);
         task.Files?.SetOwner(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
         task.Files?.AllowExecution();
         task.Uploaded?.AllowExecution();
         task.Privileges.ServiceAccount?.SetOwner(account?.User ?? LibC.geteuid());
-        var directory = _states.At(task.TaskId.Value);
+        var directory = _observer.At(task.TaskId.Value);
         Directory.CreateDirectory(
             directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Directory.CreateDirectory(TaskDirectory.MarkerDirectory(_options.Root));
-        if (!ns.Hosts.IsEmpty)
-            WriteHosts(directory, ns);
-        _mounts.Create(task, ns.Mounts, account, IsInUse);
+        if (!sandbox.Hosts.IsEmpty)
+            WriteHosts(directory, sandbox);
+        _mounts.Create(task, sandbox.Mounts, account, IsInUse);
         plan.Save(directory.SpecFile);
     }
 
@@ -270,9 +270,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 
     private bool IsInUse(string volume) => UserOf(volume) is not null;
 
-    private ProcessPlan? UserOf(string volume) => _states.All().FirstOrDefault(plan =>
+    private ProcessPlan? UserOf(string volume) => _observer.All().FirstOrDefault(plan =>
         plan.Sandbox.Mounts.Any(mount => mount.Volume == volume)
-        && _states.Observe(plan).State == ContainerState.Running);
+        && _observer.Observe(plan).State == ContainerState.Running);
 
     private static T GuardIo<T>(Func<T> work)
     {
@@ -286,18 +286,18 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
     }
 
-    private static void WriteHosts(TaskDirectory directory, SandboxPlan ns)
+    private static void WriteHosts(TaskDirectory directory, SandboxPlan sandbox)
     {
-        File.WriteAllLines(directory.HostsFile, ns.Hosts);
+        File.WriteAllLines(directory.HostsFile, sandbox.Hosts);
         File.SetUnixFileMode(
             directory.HostsFile,
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
 
-    private ContainerObservation Observe(ProcessPlan plan) => _health.Track(plan, _states.Observe(plan));
+    private ContainerObservation Observe(ProcessPlan plan) => _health.Track(plan, _observer.Observe(plan));
 
     private List<PortConfig> PortsInUse() =>
-        [.. _states.All().Where(plan => _states.Observe(plan).State != ContainerState.Exited)
+        [.. _observer.All().Where(plan => _observer.Observe(plan).State != ContainerState.Exited)
             .SelectMany(plan => plan.Ports)];
 
     [LoggerMessage(LogLevel.Information, "Started task {TaskId} as process {Pid}")]

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Chooses a process task's network namespace: the host's, its own, or another task's (the owner's).</summary>
-internal sealed class SandboxPlanner(ProcessObserver states)
+internal sealed class SandboxPlanner(ProcessObserver observer)
 {
     /// <exception cref="RuntimeException">Rejected: unsupported here; Pending: the owner does not exist yet</exception>
     internal SandboxPlan Plan(RuntimeTask task)
@@ -12,7 +12,7 @@ internal sealed class SandboxPlanner(ProcessObserver states)
         if (shared is not null)
             return PlanShared(shared);
         if (!task.Networks.IsEmpty)
-            return PlanJoined(task);
+            return PlanAttached(task);
         return task.NodeNetwork switch
         {
             NodeNetworks.None => PlanIsolated(task),
@@ -27,7 +27,7 @@ internal sealed class SandboxPlanner(ProcessObserver states)
     internal void RequireOwner(SandboxPlan sandbox)
     {
         if (sandbox.Kind == SandboxKind.Shared
-            && (states.Plan(sandbox.Owner) is not { } owner || states.Observe(owner).State != ContainerState.Running))
+            && (observer.Plan(sandbox.Owner) is not { } owner || observer.Observe(owner).State != ContainerState.Running))
             throw new RuntimeException(
                 RuntimeFailure.Pending,
                 $"waiting for task {sandbox.Owner} to run on this node: this task shares its network");
@@ -35,7 +35,7 @@ internal sealed class SandboxPlanner(ProcessObserver states)
 
     private SandboxPlan PlanShared(SharedSource shared)
     {
-        var owner = states.Plan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
+        var owner = observer.Plan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
         return owner.Sandbox.Kind switch
         {
             SandboxKind.Host => SandboxPlan.Host,
@@ -44,12 +44,12 @@ internal sealed class SandboxPlanner(ProcessObserver states)
         };
     }
 
-    private static SandboxPlan PlanJoined(RuntimeTask task)
+    private static SandboxPlan PlanAttached(RuntimeTask task)
     {
-        var foreign = task.Networks.FirstOrDefault(network => network.EngineDriver.Length > 0);
-        if (foreign is not null)
+        var unsupported = task.Networks.FirstOrDefault(network => network.EngineDriver.Length > 0);
+        if (unsupported is not null)
             throw Rejection(
-                $"network {foreign.Name} uses the Docker driver {foreign.EngineDriver}, but this node runs tasks as "
+                $"network {unsupported.Name} uses the Docker driver {unsupported.EngineDriver}, but this node runs tasks as "
                 + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
         return new SandboxPlan(SandboxKind.Joined)

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 internal static class TaskAccount
 {
     /// <summary><c>setpriv</c>, its options for the user, group and supplementary groups, and <c>--</c>.</summary>
-    private const int SwitchArgCount = 5;
+    private const int SetprivArgCount = 5;
 
     /// <returns>null if the task runs as the daemon's user</returns>
     internal static HostAccount? Of(ProcessPlan plan) =>
@@ -20,7 +20,7 @@ internal static class TaskAccount
     /// <summary>The wrapper arguments before the task's program, changed to switch to another user.</summary>
     internal static ImmutableArray<string> PrefixFor(ProcessPlan plan, HostAccount account) =>
     [
-        .. plan.Argv[..(plan.PrefixLength - (Of(plan) is null ? 0 : SwitchArgCount))],
+        .. plan.Argv[..(plan.PrefixLength - (Of(plan) is null ? 0 : SetprivArgCount))],
         .. ProcessPlanner.SwitchTo(account),
     ];
 

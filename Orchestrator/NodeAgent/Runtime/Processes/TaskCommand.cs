@@ -25,8 +25,8 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     private ProcessStartInfo StartInfo(ImmutableArray<string> command, SafeFileHandle? mounts)
     {
         var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
-        var entry = plan.Sandbox.IsHost ? [] : Nsenter.Prefix(pid, mounts, plan.Directory);
-        ImmutableArray<string> argv = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
+        var nsenter = plan.Sandbox.IsHost ? [] : Nsenter.Prefix(pid, mounts, plan.Directory);
+        ImmutableArray<string> argv = [.. nsenter, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
         var start = ChildProcess.Piped(argv[0], argv[1..]);
         start.WorkingDirectory = plan.Sandbox.IsHost ? plan.Directory : "/";
         start.Environment.Clear();

@@ -27,9 +27,9 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     /// systemd-resolved, hidden for the same reason. <see cref="ResolverPath"/> often links to a file here, which is
     /// replaced when host interfaces change. That would drop a mount on the file, but not one on the directory.
     /// </summary>
-    private const string ResolverService = "/run/systemd/resolve";
+    private const string ResolvedDirectory = "/run/systemd/resolve";
 
-    private static readonly ImmutableArray<string> ResolverServiceFiles = ["resolv.conf", "stub-resolv.conf"];
+    private static readonly ImmutableArray<string> ResolvedFiles = ["resolv.conf", "stub-resolv.conf"];
 
     private bool HasMounts => !plan.Mounts.IsEmpty;
 
@@ -48,7 +48,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
         // An empty mount list means that the process has exited.
-        var lost = Files.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsOf(root, file.Source)));
+        var lost = Files.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsMountOf(root, file.Source)));
         if (lost.IsEmpty)
             return;
         using var mounts = OpenTrustedMounts(pid);
@@ -64,7 +64,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         });
 
         // mountinfo gives the path relative to the root of its file system, which may be mounted anywhere.
-        static bool IsOf(string root, string source) => root.EndsWith(
+        static bool IsMountOf(string root, string source) => root.EndsWith(
             $"/{Path.GetFileName(Path.GetDirectoryName(source))}/{Path.GetFileName(source)}", StringComparison.Ordinal);
     }
 
@@ -148,11 +148,11 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     {
         if (Directory.Exists(NscdDirectory))
             Hide(NscdDirectory);
-        if (Directory.Exists(ResolverService))
+        if (Directory.Exists(ResolvedDirectory))
         {
-            Hide(ResolverService);
-            foreach (var name in ResolverServiceFiles)
-                File.WriteAllBytes(Path.Combine(ResolverService, name), []);
+            Hide(ResolvedDirectory);
+            foreach (var name in ResolvedFiles)
+                File.WriteAllBytes(Path.Combine(ResolvedDirectory, name), []);
         }
         foreach (var (source, target) in Files)
             Bind(source, target);

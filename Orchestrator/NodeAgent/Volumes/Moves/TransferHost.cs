@@ -28,7 +28,7 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
     {
         if (Runtime is DockerRuntime docker)
             foreach (var image in request.Images)
-                await new ImageFetcher(docker.Client, Clock, docker.Images as ImageStore).FetchAsync(TaskOf(image), ct);
+                await new ImageFetcher(docker.Client, Clock, docker.Images as ImageStore).FetchAsync(StubTaskFor(image), ct);
         var directories = new List<string>();
         foreach (var volume in request.Volumes)
         {
@@ -38,7 +38,7 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
         return [.. directories];
     }
 
-    private static RuntimeTask TaskOf(PrefetchedImage image) =>
+    private static RuntimeTask StubTaskFor(PrefetchedImage image) =>
         new(default, default, default, image.Service ?? default, "", "", new ContainerSpec { Image = image.Image })
         {
             RegistryAuth = image.RegistryAuth, Pull = image.MayPull ? PullPolicy.Always : PullPolicy.Never,

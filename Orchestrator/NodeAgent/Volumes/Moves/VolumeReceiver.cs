@@ -54,7 +54,7 @@ internal sealed class VolumeReceiver(
         var files = start.Files - present.Files;
         RequireSpace(start.Bytes - present.Bytes + (files * BytesPerFile), files);
         foreach (var root in roots)
-            TreeSender.Describe(root, channel.Writer, host.Clock, _ => channel.ReportProgress(0));
+            TreeSender.WriteIndex(root, channel.Writer, host.Clock, _ => channel.ReportProgress(0));
         channel.Flush();
         channel.Send(Done);
     }

@@ -32,7 +32,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private bool _tracksMappedWrites;
 
     /// <summary>Writes the index of a receiver's tree, so that an interrupted transfer sends no block twice.</summary>
-    public static void Describe(SafeFileHandle root, BinaryWriter index, TimeProvider clock, Action<int> progress)
+    public static void WriteIndex(SafeFileHandle root, BinaryWriter index, TimeProvider clock, Action<int> progress)
     {
         using var sender = new TreeSender(
             new TreeIndex(null), index, BinaryWriter.Null, new(clock, progress) { IsFinal = true });
@@ -91,12 +91,12 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         var cutoff = pass.Clock.GetUtcNow() - pass.MinStampAge;
         var status = TreeCalls.StatusOf(file);
         _summary.Add(depth, name, status);
-        var original = status.Type == TreeStatus.Directory ? null : EarlierNameOf(status);
+        var original = status.Type == TreeStatus.Directory ? null : FirstLinkOf(status);
         var kind = original is not null ? TreeEntryKind.Link : KindOf(status);
         if (old.Entry.Depth == depth && old.Entry.Name == name && old.Entry.Kind != kind)
             old.SkipSubtree();
-        var isKnown = old.Entry.Depth == depth && old.Entry.Name == name;
-        var isUnchanged = isKnown && old.Entry.Stamp == status.Stamp;
+        var wasSent = old.Entry.Depth == depth && old.Entry.Name == name;
+        var isUnchanged = wasSent && old.Entry.Stamp == status.Stamp;
         if (isUnchanged && kind is TreeEntryKind.File or TreeEntryKind.Special)
         {
             old.CopyEntry(index);
@@ -106,9 +106,9 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         // An unreliable stamp is not recorded, so the next pass reads the file again.
         TreeIndex.Write(index, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
         if (kind == TreeEntryKind.File)
-            SendFile(file, status, isKnown, isReliable);
+            SendFile(file, status, wasSent, isReliable);
         TreeIndex.WriteEnd(index);
-        if (isKnown)
+        if (wasSent)
             old.Next();
         if (kind == TreeEntryKind.Directory)
             SendDirectory(file, status, isUnchanged);
@@ -135,7 +135,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     }
 
     /// <returns>the path under which a hard-linked file was first seen; null for its first name</returns>
-    private string? EarlierNameOf(TreeStatus status)
+    private string? FirstLinkOf(TreeStatus status)
     {
         if (status.Links < 2)
             return null;
@@ -176,17 +176,17 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             output.WriteText(name);
     }
 
-    private void SendFile(SafeFileHandle file, TreeStatus status, bool isKnown, bool isReliable)
+    private void SendFile(SafeFileHandle file, TreeStatus status, bool wasSent, bool isReliable)
     {
         using var content = TreeCalls.OpenForReading(file);
         // From here on, a write through a memory mapping faults, and so changes the stamp.
         if (isReliable)
             TreeCalls.WriteBack(content);
-        Begin(isKnown ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
+        Begin(wasSent ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
         foreach (var block in ReadBlocks(content, status.Stamp.Size))
         {
             TreeIndex.Write(index, block);
-            if (!isKnown || !ConsumeOldBlocks(block))
+            if (!wasSent || !ConsumeOldBlocks(block))
             {
                 output.Write((byte)TreeOperation.Write);
                 TreeIndex.Write(output, block);
@@ -194,7 +194,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             }
             pass.Progress(block.Length);
         }
-        if (isKnown)
+        if (wasSent)
             ConsumeOldBlocks(new TreeBlock(long.MaxValue, 0, 0));
         output.Write((byte)TreeOperation.Close);
         output.Write(status.Stamp.Size);

@@ -140,7 +140,7 @@ internal sealed class DataFaults(DataScenario scenario)
             scenario.Count(Effect.RestoredStateHadOldCopy);
         var manager = new Node { Id = new NodeId("restored-manager") };
         var first = SoleManager.Of(old, manager);
-        var backups = BackupScheduler.AfterRestore(old, scenario.Now, Cluster.Ids.Next());
+        var backups = BackupScheduler.AfterClusterRestore(old, scenario.Now, Cluster.Ids.Next());
         first = first with { Changes = [.. first.Changes, .. backups] };
         scenario.Writes.ManagersReplaced();
         scenario.Availability.ManagersReplaced();

@@ -288,7 +288,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
     {
         var (state, now) = (manager.State.Unscoped, manager.Time.GetUtcNow());
         var scope = new RebalanceScope(state.Services.Values, MaxMoves: 5, WithLocalData: false);
-        return Rebalancer.Begin(Rebalancer.Plan(state, scope, now, UsageSnapshot.Empty).Moves, now);
+        return Rebalancer.Evict(Rebalancer.Plan(state, scope, now, UsageSnapshot.Empty).Moves, now);
     });
 
     private void PruneImages()

@@ -177,7 +177,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     private void Changed()
     {
         foreach (var update in _identities)
-            if (Find(update.Volume) is { } volume && update.Identity.Replaces(volume.Entry.Identity))
+            if (Find(update.Volume) is { } volume && update.Identity.MayOverwrite(volume.Entry.Identity))
                 volume.Entry = volume.Entry with { Identity = update.Identity };
         host.Agent?.After(
             scenario.Seconds(0, 1), () => host.Agent.TrySay(new AgentDescription { Description = host.Description }));

@@ -10,7 +10,7 @@ internal sealed class ImageWork(DataScenario scenario, Office office)
 
     public void Schedule() => office.After(Interval, () =>
     {
-        foreach (var (node, image) in ImageCatalog.Missing(office.State))
+        foreach (var (node, image) in ImageCatalog.AwaitedByTasks(office.State))
             Copy(image, new NodeConnection(scenario, office, node));
         Schedule();
     });

@@ -24,9 +24,9 @@ internal sealed class CutoverPlan
         foreach (var job in all.Except(services))
             AddJob(job);
         foreach (var service in services)
-            Add(service, data);
+            AddService(service, data);
         Findings.AddRange(data.Findings);
-        Findings.AddRange(OldLeftovers(state.Old, state.New.Engines).Where(leftover => leftover.IsStuck)
+        Findings.AddRange(LingeringTasks(state.Old, state.New.Engines).Where(leftover => leftover.IsStuck)
             .Select(leftover => ImportFinding.Blocker(Title, leftover.Text)));
         AddLinks(links);
         AddAttachedContainers(services);
@@ -59,7 +59,7 @@ internal sealed class CutoverPlan
     }
 
     /// <summary>Findings that concern no particular stack.</summary>
-    public static IEnumerable<ImportFinding> General(ImportState state)
+    public static IEnumerable<ImportFinding> GlobalFindings(ImportState state)
     {
         // swarmnet also uses the port after its own.
         var port = state.New.Swarm.DataPathPort;
@@ -76,7 +76,7 @@ internal sealed class CutoverPlan
     }
 
     /// <summary>Evidence that Swarm tasks are still running, from a fresh reading of Swarm and the engines.</summary>
-    public IEnumerable<Leftover> OldLeftovers(OldSwarm old, HostContainers engines)
+    public IEnumerable<Leftover> LingeringTasks(OldSwarm old, HostContainers engines)
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();
         var pending = Services.FindAll(move => !move.Old.HasLeftSwarm);
@@ -92,7 +92,7 @@ internal sealed class CutoverPlan
             : ImportFinding.Warning(ImportRisks.Job, $"service {job.Name}", "the job has finished and is not "
                 + "imported, because creating it would run it again; stack deploy creates it"));
 
-    private void Add(OldService service, DataPlanner data)
+    private void AddService(OldService service, DataPlanner data)
     {
         var subject = $"service {service.Name}";
         if (!service.HasLeftSwarm && _state.New.Service(service.Name) is not null)

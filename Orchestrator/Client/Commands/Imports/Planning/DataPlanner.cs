@@ -25,7 +25,7 @@ internal sealed class DataPlanner
             where storage.Kind == StorageKind.Local
             group new VolumeUse(service, slot) by storage.Name;
         foreach (var volume in uses.OrderBy(volume => volume.Key, StringComparer.Ordinal))
-            Locate(volume.Key, [.. volume.Distinct()]);
+            PlanVolume(volume.Key, [.. volume.Distinct()]);
         foreach (var service in services.Where(service => !service.HasLeftSwarm))
             CheckService(service);
     }
@@ -77,7 +77,7 @@ internal sealed class DataPlanner
         return slotNodes;
     }
 
-    private void Locate(string name, List<VolumeUse> all)
+    private void PlanVolume(string name, List<VolumeUse> all)
     {
         var subject = $"volume {name}";
         var uses = all.FindAll(use => !use.Service.HasLeftSwarm);
@@ -115,7 +115,7 @@ internal sealed class DataPlanner
             return nodes;
         }
         if (nodes.Count == 0 && uses.Count > 0)
-            return Search(name);
+            return FindCopies(name);
         // A replica without a task may share the only copy in use, unless another copy could be its own.
         if (nodes is not [var used] || uses.Find(use => NodeOf(use).Length == 0) is not { } idle)
             return nodes;
@@ -138,7 +138,7 @@ internal sealed class DataPlanner
     }
 
     /// <summary>Searches the engines: without a running task, the history does not show the current copy.</summary>
-    private List<string> Search(string name)
+    private List<string> FindCopies(string name)
     {
         var copies = New.HostsWith(name).Select(_state.OldNode).OfType<NodeDto>().Select(node => node.Id).ToList();
         var unreachable = Old.Nodes.Where(node => !_state.IsReachable(node.Id)).Select(node => node.Id).ToList();

@@ -116,14 +116,14 @@ internal sealed class ObjectPlan
             Name = network.Name, Driver = network.Driver, Scope = "swarm", Internal = network.Internal,
             Attachable = network.Attachable, Labels = network.Labels,
             EnableIpv6 = isOverlay && network.EnableIpv6 ? true : null,
-            Ipam = isOverlay ? Addresses(subject, network) : null,
+            Ipam = isOverlay ? IpamOf(subject, network) : null,
             ConfigFrom = network.ConfigFrom.Network is { Length: > 0 } ? network.ConfigFrom : null,
             Options = network.Options?.Where(option => option.Key != NetworkIdOption).ToDictionary(),
         });
     }
 
     /// <summary>Only a task's copy of the network shows whether the user chose the subnet.</summary>
-    private IpamDto? Addresses(string subject, NetworkDto network)
+    private IpamDto? IpamOf(string subject, NetworkDto network)
     {
         var pools = network.Ipam.Config ?? [];
         var stored = _state.Old.Tasks.Concat(_state.Old.Attachments).SelectMany(task => task.NetworksAttachments ?? [])

@@ -40,7 +40,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         if (task.ContainerSpec?.Image is { } image && !ImageName.IsImmutable(image))
         {
             labels.TryAdd(ServiceOptions.Pull.Label, "missing");
-            Note($"image {image} has no digest, so nodes keep the version that they have" + Availability(image));
+            Note($"image {image} has no digest, so nodes keep the version that they have" + ImageAdvice(image));
         }
         if (ServiceOptions.VolumeFailover.Read(state.New.Swarm.Spec.Labels) && data.HostsOf(service).Count > 0
             && labels.TryAdd(ServiceOptions.VolumeFailover.Label, "false"))
@@ -131,7 +131,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     private bool IsAutomatic(PortConfigDto port) => port.PublishMode != "host" && service.Spec.EndpointSpec!.Ports!.All(
         specified => (specified.PublishedPort, specified.Protocol) != (port.PublishedPort, port.Protocol));
 
-    private string Availability(string image) => state.New.Images.GetValueOrDefault(image) switch
+    private string ImageAdvice(string image) => state.New.Images.GetValueOrDefault(image) switch
     {
         null or [] => "; no swarmnet node has it, so it must be in a registry",
         var hosts when state.New.Engines.Reachable.Except(hosts).Any() =>

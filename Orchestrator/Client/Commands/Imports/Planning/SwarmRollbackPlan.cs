@@ -10,7 +10,7 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
     public IReadOnlyList<string> Nodes => [.. Record.SlotNodes.Where(node => node.Length > 0).Distinct()];
 
     /// <summary>Swarm's MaxReplicas. Keeps two replicas off one node's volume while another node is unusable.</summary>
-    public int? PerNode => !IsPerSlot && Nodes.Count > 1 && Nodes.Count == Record.SlotNodes.Length ? 1 : null;
+    public int? MaxPerNode => !IsPerSlot && Nodes.Count > 1 && Nodes.Count == Record.SlotNodes.Length ? 1 : null;
 
     /// <summary>Pins the tasks to the nodes with their data. Swarm's constraints have no "in" operator.</summary>
     public IEnumerable<string> Constraints(IEnumerable<NodeDto> nodes) => Nodes switch
@@ -183,7 +183,7 @@ internal sealed class SwarmRollbackPlan
         var subject = $"service {service.Name}";
         var storages = TaskStorage.Of(service, slot, _state.New).Where(storage => storage.IsOnHost).ToList();
         var volumes = storages.Where(item => item.Kind == StorageKind.Local).Select(item => item.Name).ToList();
-        var hosts = volumes.SelectMany(name => HostsOf(name, service, slot)).Distinct().ToList();
+        var hosts = volumes.SelectMany(name => DataHostsOf(name, service, slot)).Distinct().ToList();
         if (storages.Count == 0 || service.IsGlobal)
             return "";
         if (hosts.Count == 0 && LastHostOf(imported, slot) is { } last)
@@ -224,7 +224,7 @@ internal sealed class SwarmRollbackPlan
     }
 
     /// <summary>The hosts on which swarmnet has the slot's current data. Also reports the volume's blockers.</summary>
-    private IEnumerable<string> HostsOf(string volume, OldService service, int slot)
+    private IEnumerable<string> DataHostsOf(string volume, OldService service, int slot)
     {
         var subject = $"volume {volume}";
         var copies = _state.New.CopiesOf(volume);

@@ -20,7 +20,7 @@ internal static partial class UnitLinks
     {
         var services = state.Old.Services.Where(service => !state.Old.IsJob(service))
             .OrderBy(service => service.Name, StringComparer.Ordinal).ToList();
-        return [.. Networks(state.Old, services).Concat(Data(state.New, services)).Distinct()];
+        return [.. NetworkLinks(state.Old, services).Concat(DataLinks(state.New, services)).Distinct()];
     }
 
     /// <summary>Partitions the units, so that linked ones are in one group.</summary>
@@ -41,7 +41,7 @@ internal static partial class UnitLinks
         return groups;
     }
 
-    private static IEnumerable<UnitLink> Networks(OldSwarm old, List<OldService> services)
+    private static IEnumerable<UnitLink> NetworkLinks(OldSwarm old, List<OldService> services)
     {
         var members =
             from service in services
@@ -67,7 +67,7 @@ internal static partial class UnitLinks
         }
     }
 
-    private static IEnumerable<UnitLink> Data(NewCluster cluster, List<OldService> services) =>
+    private static IEnumerable<UnitLink> DataLinks(NewCluster cluster, List<OldService> services) =>
         from service in services
         from storage in TaskStorage.Of(service, cluster)
         where storage.Name.Length > 0 && (storage.IsOnHost || storage.Kind == StorageKind.Remote)

@@ -22,11 +22,11 @@ internal static class AbsolutePaths
             where mount.Type == "bind" && !steps.ProjectPaths.ContainsKey(mount.Source!)
             let path = MountSources.Normalize(mount.Source!)
             where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
-            select new Use(path, step, mount)).ToList();
+            select new BindMount(path, step, mount)).ToList();
         uses.ForEach(KeepCreateOption);
         var newWriters = uses.FindAll(use => use is { Step.Before: null, Mount.ReadOnly: false });
         var found = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
-        foreach (var added in uses.Where(use => use.Before is null).GroupBy(use => use.Path))
+        foreach (var added in uses.Where(use => use.DeployedMount is null).GroupBy(use => use.Path))
         {
             if (await run.Api.FindPathsAsync([added.Key], ct) is not { OnLocalDisk: true } search)
                 continue;
@@ -45,13 +45,13 @@ internal static class AbsolutePaths
     }
 
     /// <summary>Dropping the option that the first deployment has added would replace the tasks.</summary>
-    private static void KeepCreateOption(Use use)
+    private static void KeepCreateOption(BindMount use)
     {
-        if (use.Before?.BindOptions is { CreateMountpoint: true })
+        if (use.DeployedMount?.BindOptions is { CreateMountpoint: true })
             use.Mount.BindOptions ??= new BindOptionsDto { CreateMountpoint = true };
     }
 
-    private static void WarnOfUnpinned(Invocation run, Use use, PathNodesDto search)
+    private static void WarnOfUnpinned(Invocation run, BindMount use, PathNodesDto search)
     {
         var isUneven = search is { Nodes.Count: > 0, EmptyNodes.Count: > 0 };
         var mayDiverge = !use.Mount.ReadOnly && search.Nodes.Count + search.EmptyNodes.Count > 1;
@@ -65,8 +65,8 @@ internal static class AbsolutePaths
     }
 
     /// <summary>One service's bind mount. The step's <c>Before</c> is null for a new service.</summary>
-    private sealed record Use(string Path, ServiceStep Step, MountDto Mount)
+    private sealed record BindMount(string Path, ServiceStep Step, MountDto Mount)
     {
-        public MountDto? Before => Step.Before?.Spec.Mounts().FirstOrDefault(old => old.Source == Mount.Source);
+        public MountDto? DeployedMount => Step.Before?.Spec.Mounts().FirstOrDefault(old => old.Source == Mount.Source);
     }
 }

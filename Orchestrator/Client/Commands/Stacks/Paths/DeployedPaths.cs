@@ -111,7 +111,7 @@ internal sealed class DeployedPaths(
             where mount is { Type: "bind", Source: not null }
             let name = wanted.Contains(mount.Source)
                 ? plan.ProjectPaths.GetValueOrDefault(mount.Source!)
-                : Guess(spec, mount)
+                : MatchBySuffix(spec, mount)
             where name is not null
             select new BoundPathDto
             {
@@ -119,7 +119,7 @@ internal sealed class DeployedPaths(
             };
 
         // The file may now mount a subfolder or a parent. Prefer the same mount, then the longest matching suffix.
-        string? Guess(ServiceSpecDto spec, MountDto mount) => (
+        string? MatchBySuffix(ServiceSpecDto spec, MountDto mount) => (
             from path in plan.ProjectPaths
             let inside = wanted[path.Key].Where(use => use.Name == spec.Name)
                 .Select(use => PathNames.Within(use.Target!, mount.Target!)).OfType<string>()

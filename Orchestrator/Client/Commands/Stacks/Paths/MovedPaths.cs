@@ -11,7 +11,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 internal static class MovedPaths
 {
     /// <exception cref="CliException">a removed service may have had the data under another name</exception>
-    public static StackPlan KeepNames(Invocation run, StackPlan plan, DeployedPaths deployed)
+    public static StackPlan KeepOldPaths(Invocation run, StackPlan plan, DeployedPaths deployed)
     {
         var names = plan.ProjectPaths.Values.ToHashSet();
         // A path has moved if the same mount was deployed with a similar path, which the plan no longer uses.
@@ -28,7 +28,7 @@ internal static class MovedPaths
         plan = plan with
         {
             ProjectPaths = plan.ProjectPaths.SetItems(plan.ProjectPaths.Select(path => KeyValuePair.Create(
-                path.Key, moves.Select(move => Rename(path.Value, move)).FirstOrDefault(x => x is not null)
+                path.Key, moves.Select(move => OldPathOf(path.Value, move)).FirstOrDefault(x => x is not null)
                     ?? path.Value))),
         };
         RequireNoFormerVolume(plan, deployed);
@@ -41,7 +41,7 @@ internal static class MovedPaths
         var names = plan.ProjectPaths.Values.ToHashSet();
         foreach (var name in names.Where(name => !deployed.IsInUse(name) && deployed.VolumePaths([name]).Count == 0))
         {
-            var former = ((string[])["./", "./../", "./../../"]).Select(start => start + SuffixOf(name))
+            var former = ((string[])["./", "./../", "./../../"]).Select(start => start + TrimLeadingDots(name))
                 .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(name, other)))
                 .FirstOrDefault(other => !names.Contains(other) && deployed.HasVolumeOf(other));
             if (former is not null)
@@ -54,7 +54,7 @@ internal static class MovedPaths
     }
 
     /// <returns>the path before the move; null unless it is the moved path, is inside it or is a parent of it</returns>
-    private static string? Rename(string name, (string Name, string Old) move)
+    private static string? OldPathOf(string name, (string Name, string Old) move)
     {
         if (PathNames.Within(move.Name, name) is { } inside)
             return inside.Length == 0 ? move.Old : Path.Join(move.Old == PathNames.Project ? "." : move.Old, inside);
@@ -65,10 +65,10 @@ internal static class MovedPaths
 
     private static bool HaveSameSuffix(string name, string other)
     {
-        var (x, y) = ($"/{SuffixOf(name)}", $"/{SuffixOf(other)}");
+        var (x, y) = ($"/{TrimLeadingDots(name)}", $"/{TrimLeadingDots(other)}");
         return x.EndsWith(y, StringComparison.Ordinal) || y.EndsWith(x, StringComparison.Ordinal);
     }
 
-    private static string SuffixOf(string name) =>
+    private static string TrimLeadingDots(string name) =>
         string.Join('/', name.Split('/').SkipWhile(part => part is "." or ".."));
 }

@@ -40,9 +40,9 @@ internal static class UploadModes
         var other = stored is null ? local : UmaskOf(stored);
         if (other != local)
         {
-            if (await StackState.HasDataAsync(run, stored!, request, ct))
+            if (await StackState.HasSameDataAsync(run, stored!, request, ct))
                 return file with { Request = null };
-            if (await StackState.HasDataAsync(
+            if (await StackState.HasSameDataAsync(
                 run, stored!, request with { Data = tree.PackWithUmask(local, other) }, ct))
             {
                 if (((local ^ other) & Read) != 0)

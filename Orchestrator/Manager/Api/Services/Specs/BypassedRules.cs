@@ -19,7 +19,7 @@ internal static class BypassedRules
         var index = RouteIndex.Of(state);
         foreach (var route in GatewayOptions.Domains.Of(spec))
         {
-            var (name, owner) = RouteTakeovers.Matching(route)
+            var (name, owner) = RouteTakeovers.MatchingNames(route)
                 .Select(match => (match, index.OwnerOf(RouteTakeovers.HostOf(match), RouteTakeovers.PathOf(match))))
                 .FirstOrDefault(pair => pair.Item2 is not null);
             if (owner is null || owner.Namespace != state.Scope || IsAuthServerOf(owner.Spec, spec))

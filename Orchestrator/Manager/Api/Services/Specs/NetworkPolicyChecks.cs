@@ -14,7 +14,7 @@ internal static class NetworkPolicyChecks
     /// <exception cref="ApiException">the policy could not be applied to all traffic of the tasks</exception>
     public static void RequireEnforceable(StateSnapshot state, ServiceSpec spec)
     {
-        if (FirstOption(spec) is not { } option)
+        if (FirstPolicyOption(spec) is not { } option)
             return;
         if (ServiceOptions.NetworkFrom.Of(spec) is [var owner])
             throw ApiException.Bad(
@@ -46,11 +46,11 @@ internal static class NetworkPolicyChecks
         if (!option.IsSet(spec))
             return wasSet ? [$"{spec.Name} no longer has an allow-list: every task on its networks may call it"] : [];
 
-        var known = wasSet ? option.Of(stored!) : [];
+        var oldEntries = wasSet ? option.Of(stored!) : [];
         var scoped = spec with { Namespace = state.Scope ?? "" };
-        var warnings = option.Of(spec).Except(known).DistinctBy(name => name.Name)
+        var warnings = option.Of(spec).Except(oldEntries).DistinctBy(name => name.Name)
             .Select(name => WarningOf(state, scoped, name)).OfType<string>().ToList();
-        if (option.Of(spec) is [{ IsNone: true }] && known is [{ IsNone: false }, ..])
+        if (option.Of(spec) is [{ IsNone: true }] && oldEntries is [{ IsNone: false }, ..])
             warnings.Add($"{spec.Name} now allows no other service; to allow all, remove the label {Label}");
         if (Publishes(spec) && !(wasSet && Publishes(stored!)))
             warnings.Add($"{Label} does not protect the published ports of {spec.Name}: they are open to every "
@@ -75,21 +75,21 @@ internal static class NetworkPolicyChecks
     /// <summary>Reports the allow-list entries that name no service, for <c>doctor</c>.</summary>
     public static IEnumerable<string> UnknownCallers(StateSnapshot state, ServiceSpec spec) =>
         NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)
-            .Where(name => IsLocal(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
+            .Where(name => IsSameNamespace(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
             .Select(name => Unknown(spec, name, HintFor(state, spec, name)));
 
-    private static ServiceOption? FirstOption(ServiceSpec spec) =>
+    private static ServiceOption? FirstPolicyOption(ServiceSpec spec) =>
         OptionRules.Active(spec).FirstOrDefault(NetworkPolicyOptions.All.Contains);
 
     private static void RequireNetwork(StateSnapshot state, ServiceSpec spec)
     {
-        if (FirstOption(spec) is { } option && state.NetworksOf(spec).IsEmpty)
+        if (FirstPolicyOption(spec) is { } option && state.NetworksOf(spec).IsEmpty)
             throw ApiException.Bad($"label {option.Label}: requires an overlay network: attach the service to one");
     }
 
     private static string? WarningOf(StateSnapshot state, ServiceSpec spec, CallerName name)
     {
-        if (!IsLocal(spec, name))
+        if (!IsSameNamespace(spec, name))
             return null;
         if (NetworkPolicies.Resolve(state, spec, name) is [var caller, ..])
             return ServiceOptions.NetworkFrom.Of(caller.Spec) is [var owner]
@@ -103,7 +103,7 @@ internal static class NetworkPolicyChecks
     }
 
     /// <summary>Whether it names another service in this namespace. Other namespaces' services stay secret.</summary>
-    private static bool IsLocal(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
+    private static bool IsSameNamespace(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
         && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
         && !name.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase);
 

@@ -78,7 +78,7 @@ internal sealed class PathEndpoints(ApiContext context)
     {
         var manager = RequireManager(http);
         var request = await RequestBody.ReadAsync(http, PathJson.Wire.PathBindRequestDto);
-        var services = UsersOf(request, manager.State, manager.Namespace);
+        var services = ServicesOf(request, manager.State, manager.Namespace);
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
         {
@@ -111,7 +111,7 @@ internal sealed class PathEndpoints(ApiContext context)
     }
 
     /// <summary>The request's services, each with the listed paths that it mounts.</summary>
-    private static List<ServicePaths> UsersOf(PathBindRequestDto request, StateSnapshot state, string ns)
+    private static List<ServicePaths> ServicesOf(PathBindRequestDto request, StateSnapshot state, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (source, name) in Wire.Strings(request.Paths))

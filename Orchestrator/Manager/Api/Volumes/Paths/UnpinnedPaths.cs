@@ -12,10 +12,10 @@ namespace Orchestrator.Manager.Api.Volumes.Paths;
 internal static class UnpinnedPaths
 {
     /// <summary>For a service written by Docker's CLI, which sends <c>./data</c> as an absolute path.</summary>
-    public static IEnumerable<string> AfterWrite(StateSnapshot state, ServiceId id, string? userAgent)
+    public static IEnumerable<string> WarningsAfterWrite(StateSnapshot state, ServiceId id, string? userAgent)
     {
         if (!UserAgents.IsDocker(userAgent)
-            || state.Service(id) is not { Spec: var spec } service || PathOf(state, service) is not { } path)
+            || state.Service(id) is not { Spec: var spec } service || UnpinnedPathOf(state, service) is not { } path)
             yield break;
         var nodes = NodesOf(state, id);
         if (nodes.Length > 1)
@@ -25,7 +25,7 @@ internal static class UnpinnedPaths
             + "'{{.Node}}' | head -1)";
         yield return $"path {path} is not bound to a node, so service {spec.Name} may restart on another node without "
             + "its data. Unless all nodes share the path, bind it once the service runs: "
-            + BindCommand(spec, node, path);
+            + PinCommand(spec, node, path);
     }
 
     /// <summary>For a drain or the removal of the node.</summary>
@@ -36,21 +36,21 @@ internal static class UnpinnedPaths
             .Select(task => task.ServiceId).Distinct();
         foreach (var service in ids.Select(state.Service).OfType<Service>())
         {
-            if (PathOf(state, service) is not { } path || NodesOf(state, service.Id).Length > 1)
+            if (UnpinnedPathOf(state, service) is not { } path || NodesOf(state, service.Id).Length > 1)
                 continue;
             var (spec, flag) = (service.Spec, Namespaces.Flag(service.Namespace));
             yield return $"path {path} is not bound to node {host}, so service {HostPathPins.KeyOf(spec)} will start "
                 + "elsewhere without its data, unless all nodes share the path. To make it wait for this node: "
-                + $"swarmnet service scale {spec.Name}=0{flag} && {BindCommand(spec, host, path)} && "
+                + $"swarmnet service scale {spec.Name}=0{flag} && {PinCommand(spec, host, path)} && "
                 + $"swarmnet service scale -d {spec.Name}={state.ReplicasOf(service)}{flag}";
         }
     }
 
-    private static string BindCommand(ServiceSpec spec, string node, string path) =>
+    private static string PinCommand(ServiceSpec spec, string node, string path) =>
         $"swarmnet volume reset --node {node} {ShellWords.Quote(path)}{Namespaces.Flag(spec.Namespace)}";
 
     /// <returns>null if the service has no such path, or if something else keeps it on its node</returns>
-    private static string? PathOf(StateSnapshot state, Service service)
+    private static string? UnpinnedPathOf(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
         if (!spec.Template.HasMounts() || HostPathPins.Of(state, spec) is not null)
@@ -60,8 +60,8 @@ internal static class UnpinnedPaths
         if (mounts.Paths.IsEmpty || mounts.AllowsFailover || mounts.NeedsSeveralNodes
             || (!mounts.Volumes.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
             return null;
-        var hasChoice = state.Nodes.Values.Where(node => PlacementFit.Allows(node, spec)).Skip(1).Any();
-        return hasChoice ? mounts.Paths[0].Source : null;
+        var fitsSeveralNodes = state.Nodes.Values.Where(node => PlacementFit.Allows(node, spec)).Skip(1).Any();
+        return fitsSeveralNodes ? mounts.Paths[0].Source : null;
     }
 
     private static Node[] NodesOf(StateSnapshot state, ServiceId id) =>

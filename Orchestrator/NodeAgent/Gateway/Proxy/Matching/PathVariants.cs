@@ -7,15 +7,15 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 /// backslashes, drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.
 /// </summary>
 /// <param name="segments">the normalized segments, none of them empty</param>
-/// <param name="certain">the number of leading segments that every interpretation has at the same position</param>
-internal sealed class PathVariants(List<string> segments, int certain)
+/// <param name="fixedCount">the number of leading segments that every interpretation has at the same position</param>
+internal sealed class PathVariants(List<string> segments, int fixedCount)
 {
     private const int MaxDecodings = 4;
 
     /// <returns>null if an interpretation has a dot segment, or if the path is encoded too many times</returns>
     public static PathVariants? Of(ReadOnlySpan<char> path)
     {
-        var (segments, certain, isCertain) = (new List<string>(), 0, true);
+        var (segments, fixedCount, isFixed) = (new List<string>(), 0, true);
         path = path[1..];
         foreach (var range in path.Split('/'))
         {
@@ -29,12 +29,12 @@ internal sealed class PathVariants(List<string> segments, int certain)
                 var name = folded.TrimEnd('.');
                 if (name.Length > 0)
                     segments.Add(name);
-                isCertain &= parts.Length == 1 && name.Length > 0;
+                isFixed &= parts.Length == 1 && name.Length > 0;
             }
-            if (isCertain)
-                certain = segments.Count;
+            if (isFixed)
+                fixedCount = segments.Count;
         }
-        return new PathVariants(segments, certain);
+        return new PathVariants(segments, fixedCount);
     }
 
     public static string[] SegmentsOf(string prefix) =>
@@ -48,7 +48,7 @@ internal sealed class PathVariants(List<string> segments, int certain)
         for (var index = 0; index < segments.Count && matched < prefix.Length; index++)
             if (segments[index] == prefix[matched])
                 matched++;
-            else if (index < certain)
+            else if (index < fixedCount)
                 return false;
         return matched == prefix.Length;
     }

@@ -26,14 +26,14 @@ internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> sc
             return null;
 
         // The scopes that the path may be in. The first is preferred: the route was matched by the normalized path too.
-        List<RouteRules> possible = [Longest(RequestPath.Normalize(target)), Longest(path)];
+        List<RouteRules> possible = [LongestMatch(RequestPath.Normalize(target)), LongestMatch(path)];
         foreach (var scope in _longestFirst)
             if (!ScopedOptions.IsUnder(path, scope.Path) && variants.MayStartWith(scope.Segments))
                 possible.Add(scope.Rules);
         return possible.Find(rules => possible.TrueForAll(rules.Includes));
     }
 
-    private RouteRules Longest(ReadOnlySpan<char> path)
+    private RouteRules LongestMatch(ReadOnlySpan<char> path)
     {
         var index = 0;
         while (!ScopedOptions.IsUnder(path, _longestFirst[index].Path))

@@ -23,12 +23,12 @@ internal sealed class RouteFailures(TimeProvider time)
 
     public void Record(HttpRoute route, int status, TimeSpan duration)
     {
-        var hasLeft = status == LocalReply.ClientClosed.Status;
+        var clientClosed = status == LocalReply.ClientClosed.Status;
         // These two statuses reject one request, such as a scanner's.
         if (status is StatusCodes.Status501NotImplemented or StatusCodes.Status505HttpVersionNotsupported
-            || (hasLeft && duration < ClientTimeout))
+            || (clientClosed && duration < ClientTimeout))
             return;
-        if (hasLeft || status >= StatusCodes.Status500InternalServerError)
+        if (clientClosed || status >= StatusCodes.Status500InternalServerError)
             ImmutableInterlocked.AddOrUpdate(
                 ref _streaks, GatewayOptions.NameOf(route), _ => new Streak(1, time.GetTimestamp()),
                 (_, last) => new Streak(IsRecent(last) ? Math.Min(Threshold, last.Count + 1) : 1, time.GetTimestamp()));

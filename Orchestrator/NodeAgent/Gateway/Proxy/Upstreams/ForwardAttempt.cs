@@ -29,7 +29,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     private bool _isSticky;
     private ulong? _cookie;
     private HttpRequestMessage? _message;
-    private bool _isTrial; // the task's circuit breaker had ejected it, so this attempt tests it (half-open)
+    private bool _isHalfOpen; // the task's circuit breaker had ejected it, so this attempt tests it (half-open)
     private bool? _countedAsFailed;
 
     public RequestDeadline Deadline { get; } = new(limits.BodyIdleTimeout, exchange.Time);
@@ -112,7 +112,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         _startedAt = exchange.Attempts++ == 0 && exchange.Hold is null
             ? exchange.BeganAt
             : exchange.Time.GetTimestamp();
-        (_message, _isTrial) = (null, backend.Breaker.IsEjected);
+        (_message, _isHalfOpen) = (null, backend.Breaker.IsEjected);
         backend.Breaker.OnChosen(_startedAt);
         _outage = exchange.Upstream!.Outage;
     }
@@ -130,7 +130,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public Backend? ChooseRetry(bool wasSent, int status)
     {
         // 502 and 504 suggest a crash, even from a proxy inside the task, unless the task was already ejected.
-        if (wasSent && !_isTrial && status is StatusCodes.Status502BadGateway or StatusCodes.Status504GatewayTimeout)
+        if (wasSent && !_isHalfOpen && status is StatusCodes.Status502BadGateway or StatusCodes.Status504GatewayTimeout)
             SuspectedCrashes++;
 
         var upstream = exchange.Upstream!;

@@ -71,13 +71,13 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
 
                 hold ??= upstream.Service.Http.Hold;
-                mayHold = hold is not null && MayWaitAfter(attempt, reply);
+                mayHold = hold is not null && MayHoldAfter(attempt, reply);
                 if (!mayHold || attempt.HasAlternative()) // a task that is being waited for must not be ejected
-                    Record(exchange, backend, reply);
+                    RecordOutcome(exchange, backend, reply);
                 // Next is set if the task's failed response was withheld in favor of a retry.
                 if (http.Response.HasStarted || (reply is null && attempt.Next is null))
                     return EndResponse(exchange, reply);
-                backend = attempt.Next ?? RetryTaskFor(attempt, reply!);
+                backend = attempt.Next ?? ChooseRetryBackend(attempt, reply!);
                 if (backend is null && mayHold)
                     exchange.Attempts--; // a failed connection that leads to waiting uses up no retry
                 http.Response.Clear();
@@ -110,10 +110,10 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     }
 
     /// <summary>The only task may not listen yet, or may just have left. That is not a failure.</summary>
-    private static bool MayWaitAfter(ForwardAttempt attempt, LocalReply? reply) =>
+    private static bool MayHoldAfter(ForwardAttempt attempt, LocalReply? reply) =>
         reply == LocalReply.ConnectFailed && !attempt.HasReadBody && attempt.SuspectedCrashes == 0;
 
-    private static Backend? RetryTaskFor(ForwardAttempt attempt, LocalReply reply) =>
+    private static Backend? ChooseRetryBackend(ForwardAttempt attempt, LocalReply reply) =>
         reply.Status >= StatusCodes.Status500InternalServerError
             ? attempt.ChooseRetry(wasSent: reply != LocalReply.ConnectFailed, reply.Status)
             : null;
@@ -174,7 +174,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     }
 
     /// <summary>Updates the task's circuit breaker. A failure that the client caused does not count.</summary>
-    private static void Record(Exchange exchange, Backend backend, LocalReply? reply)
+    private static void RecordOutcome(Exchange exchange, Backend backend, LocalReply? reply)
     {
         var (upstream, attempt) = (exchange.Upstream!, exchange.Attempt);
         var hasFailed = attempt.HasServerError || reply?.Status >= StatusCodes.Status500InternalServerError;

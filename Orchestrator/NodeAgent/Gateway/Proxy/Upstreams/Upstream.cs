@@ -14,7 +14,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     private volatile bool _isClosed;
     private volatile CancellationTokenSource _outage = new();
     private TaskCompletionSource? _changed;
-    private long _quietAt = long.MinValue;
+    private long _idleAt = long.MinValue;
     private int _active;
     private long _admitted;
 
@@ -89,7 +89,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
 
     /// <summary>Records a request; true if it follows <see cref="HoldPolicy.QuietTime"/> without any.</summary>
     public bool EndsIdlePeriod(long now) => Interlocked.Exchange(
-        ref _quietAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
+        ref _idleAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
 
     /// <returns>null if the request is within the limit</returns>
     public LocalReply? LimitRate(string client, long now) =>
