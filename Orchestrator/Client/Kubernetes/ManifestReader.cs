@@ -16,6 +16,8 @@ public static partial class ManifestReader
         try
         {
             text = MixedEncodings.Decode(content);
+            if (!text.Contains("kind") && !text.Contains("apiVersion"))
+                return false; // saves parsing a Compose file twice
             return ConcatenatedFiles.Read(text, new ComposeFile("", "", ""), new ProblemList()).OfType<YamlMap>()
                 .Any(map => (map.Find("apiVersion") ?? map.Find("kind")) is not null && map.Find("services") is null);
         }

@@ -9,6 +9,9 @@ namespace Orchestrator.Control.Store;
 /// </summary>
 public static class Claim
 {
+    private static readonly ReferenceKind[] IndexedKinds =
+        [.. SpecReferences.Kinds.Where(kind => PrefixOf("", kind, "") is not null)];
+
     public static string Node(int number) => $"node/{number}";
 
     public static string Port(PortConfig port) => Port(port.Protocol, port.Published);
@@ -88,9 +91,9 @@ public static class Claim
 
     private static IEnumerable<string> OfService(Service service)
     {
-        foreach (var kind in SpecReferences.Kinds)
-            foreach (var claim in OfReferences(service.Spec, kind, service.Key))
-                yield return claim;
+        foreach (var kind in IndexedKinds)
+            foreach (var target in SpecReferences.Of(service.Spec, kind))
+                yield return PrefixOf(service.Spec.Namespace, kind, target) + service.Key;
         foreach (var claim in OfAddresses(service.VirtualAddresses.AddRange(service.PrimaryAddresses)))
             yield return claim;
         foreach (var address in service.PrimaryAddresses)

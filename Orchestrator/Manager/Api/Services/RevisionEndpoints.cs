@@ -50,12 +50,14 @@ internal sealed class RevisionEndpoints(ApiContext context)
         AutoscaleRequests.KeepCount(body, manager.State, old);
         var spec = ServiceSpecMapper.Read(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec, http.Flag("deploy"));
+        var broken = ReferenceEquals(next, old)
+            ? []
+            : BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })]);
         var warnings = PluginReviews.Join(
             SpecWarnings.Of(spec, manager.State),
             [
                 .. await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
-                .. CutoffWarnings.Of(
-                    manager.Caller, BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })])),
+                .. CutoffWarnings.Of(manager.Caller, broken),
             ]);
         await Respond.JsonAsync(
             http, RevisionMapper.Write(state, old, next, warnings), WireJson.Default.ServiceChangeDto);

@@ -12,6 +12,7 @@ using Orchestrator.Control.Usage;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Gateway;
 using Orchestrator.Manager.Api.Images;
@@ -183,8 +184,11 @@ internal static class ServiceWrites
         CheckUpdate(manager, spec, old.Spec);
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
-        var changes = UpdateChanges(
-            state, old, WithNewSpec(state, old, spec, isDeployment), UpdateState.Updating, "", now);
+        var allocated = AllocateUpdate(state, old, WithNewSpec(state, old, spec, isDeployment), now, out var extra);
+        // A deployment does not write an unchanged service, and most services of a large one are unchanged.
+        if (isDeployment && !old.Spec.Mode.IsJob && Canonical.Same(old.Spec, allocated.Spec))
+            return (state, old);
+        Change[] changes = [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra];
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
@@ -286,12 +290,18 @@ internal static class ServiceWrites
         StateSnapshot state, Service old, Service next, UpdateState phase, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
+        var allocated = AllocateUpdate(state, old, next, now, out var extraChanges);
+        return [.. Revisions.AddNext(state, old, allocated, phase, message, now, isDeployment), .. extraChanges];
+    }
+
+    private static Service AllocateUpdate(
+        StateSnapshot state, Service old, Service next, DateTimeOffset now, out ImmutableArray<Change> extraChanges)
+    {
         if (JobRuns.BlockingRun(old, next.Spec) is { } run)
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckCycles(next, state);
-        var allocated = Allocate(state, next, now, out var extraChanges);
-        return [.. Revisions.AddNext(state, old, allocated, phase, message, now, isDeployment), .. extraChanges];
+        return Allocate(state, next, now, out extraChanges);
     }
 
     private static ServiceRevision StoredRevision(StateSnapshot state, Service service, ulong number) =>

@@ -18,8 +18,9 @@ internal static class OptionSupport
             ClusterFormat.Require(manager, Formats.Teams, "seccomp, AppArmor and SELinux settings");
         if (ServiceOptions.Strategy.Of(spec) == SchedulingStrategy.Usage)
             ClusterFormat.Require(manager, Formats.Usage, "services with the usage strategy");
-        var stored = state.ServiceNamed(spec.Name)?.Spec;
-        foreach (var option in OptionRules.Active(spec))
+        var active = OptionRules.Active(spec);
+        var stored = active.IsEmpty ? null : state.ServiceNamed(spec.Name)?.Spec;
+        foreach (var option in active)
         {
             var ability = option.RequiredNetworkAbility; // a capability that the agents must report
             var isHttp = GatewayRules.IsProxyOption(option.Label);

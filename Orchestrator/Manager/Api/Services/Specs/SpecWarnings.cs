@@ -22,8 +22,8 @@ internal static class SpecWarnings
         List<string> warnings = [];
         AddOptionWarnings(spec, warnings);
         AddTemplateWarnings(spec, warnings);
-        warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
-        warnings.AddRange(ActivationSupport.Warnings(spec, state));
+        if (AutoscaleOptions.Policy.IsSet(spec) || FeatureIndex.Autoscaled(state).Any())
+            warnings.AddRange(AutoscaleRequests.Warnings(spec, state).Concat(ActivationSupport.Warnings(spec, state)));
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         warnings.AddRange(ExposureWarnings.Of(spec, state));
         warnings.AddRange(OfHostAccess(spec, state));
@@ -67,7 +67,7 @@ internal static class SpecWarnings
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
         var isSingle = spec.Mode is { Kind: ModeKind.Replicated, Replicas: <= 1 }
             && spec.Labels.ContainsKey(StackLabels.Namespace);
-        if (!isSingle && ChecksHealthByName(spec))
+        if (!isSingle && spec.Template.Container.Health is not null && ChecksHealthByName(spec))
             warnings.Add("the health check calls the service by its name, so another task may pass it for a broken "
                 + "task: call localhost instead");
     }
