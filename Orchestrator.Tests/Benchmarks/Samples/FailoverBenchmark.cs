@@ -30,6 +30,9 @@ internal sealed class FailoverBenchmark
             updates.Add(await lab.UpdateAsync());
         }
         var drain = await lab.DrainPrimaryAsync();
+        // Losing the leader too takes longer, so the standby's host must not vary between runs.
+        var leaderHost = await lab.Site.LeaderAsync();
+        await database.MakePrimaryAsync(member => member.Host == leaderHost);
         var standby = await lab.DisconnectAsync((await database.SynchronousStandbyAsync()).Host);
         await lab.ReconnectAsync();
 
