@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>
-/// Computes a service's progress. It groups the tasks by slot (by node for a global service). A task is desired until
-/// it is told to shut down. The first task of a group, the desired one if any, determines the slot's state. Pure.
+/// Computes a service's progress. It groups the tasks by slot (by node for a global service). The first task of a
+/// group determines the slot's state; tasks whose desired state is shutdown come last. Pure.
 /// </summary>
 internal static class ProgressEvaluator
 {

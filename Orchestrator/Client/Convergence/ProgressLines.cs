@@ -82,7 +82,7 @@ internal static class ProgressLines
         for (var i = 0; i < line.Length; i++)
         {
             if (line[i] == '\e')
-                i = line.IndexOf('m', i);
+                i = Math.Max(i, line.IndexOf('m', i));
             else if (++shown >= style.Width)
                 return line[..i] + "…" + (style.Colour ? Reset : "");
         }

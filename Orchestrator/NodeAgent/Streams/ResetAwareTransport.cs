@@ -17,7 +17,7 @@ internal sealed class ResetAwareTransport(Stream inner, TimeProvider time) : For
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        await _reader.WaitAsync(cancellationToken);
+        using var permit = await _reader.AcquireAsync(cancellationToken);
         try
         {
             return await inner.ReadAsync(buffer, cancellationToken);
@@ -26,10 +26,6 @@ internal sealed class ResetAwareTransport(Stream inner, TimeProvider time) : For
         {
             _reset.CancelSoon();
             throw;
-        }
-        finally
-        {
-            _reader.Release();
         }
     }
 

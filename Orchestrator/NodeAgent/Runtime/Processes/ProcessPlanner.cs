@@ -12,23 +12,23 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private const long MinMemory = 6 << 20;
 
     /// <exception cref="RuntimeException">Rejected: this host cannot run the task as specified</exception>
-    internal ProcessPlan Plan(RuntimeTask task, SandboxPlan ns, ImmutableArray<PortConfig> ports)
+    internal ProcessPlan Plan(RuntimeTask task, SandboxPlan sandbox, ImmutableArray<PortConfig> ports)
     {
         var spec = task.Container;
-        Unsupported.Check(spec, ns);
+        Unsupported.Check(spec, sandbox);
         Unsupported.Check(task.Privileges, spec.Profiles);
         if (task.Limits.MemoryBytes is > 0 and < MinMemory)
             Unsupported.Reject("the memory limit of a task must be at least 6 MiB");
         var account = Account(spec);
         var env = Environment(task, account, ports);
-        var directory = Directory(spec, ns);
+        var directory = Directory(spec, sandbox);
         var prefix = Prefix(spec, account);
         var logs = LogLimits.From(task.LogDriver);
         return new ProcessPlan
         {
             TaskId = task.TaskId,
             ClusterId = task.ClusterId,
-            Argv = [.. prefix, .. Program(spec, PathOf(env), directory, ns)],
+            Argv = [.. prefix, .. Program(spec, PathOf(env), directory, sandbox)],
             PrefixLength = prefix.Length,
             Env = env,
             Directory = directory,
@@ -39,9 +39,9 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             LogFiles = logs.Files,
             StopSignal = StopSignal(spec.StopSignal),
             Ports = ports,
-            HealthTest = HealthTest(spec.Health, ns),
+            HealthTest = HealthTest(spec.Health, sandbox),
             Health = (spec.Health ?? new HealthCheck()) with { Test = [] },
-            Sandbox = ns,
+            Sandbox = sandbox,
         };
     }
 
@@ -49,7 +49,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         env.LastOrDefault(variable =>
             variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
 
-    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SandboxPlan ns)
+    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SandboxPlan sandbox)
     {
         ImmutableArray<string> argv = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
         if (spec.Command.IsEmpty || argv.IsEmpty)
@@ -60,7 +60,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
         if (argv.Any(arg => arg.Contains('\0')))
             Unsupported.Reject("an argument contains a NUL byte");
-        var program = PathInMount(argv[0], directory, ns) ?? ProgramPath.Find(argv[0], path, directory);
+        var program = PathInMount(argv[0], directory, sandbox) ?? ProgramPath.Find(argv[0], path, directory);
         if (program is null)
             Unsupported.Reject(
                 $"no such program: {argv[0]} (the process runtime treats the image name as a program on the host; "
@@ -69,12 +69,12 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     }
 
     /// <summary>Only the task can see a program in one of its mounts, so its existence is not checked.</summary>
-    private static string? PathInMount(string program, string directory, SandboxPlan ns)
+    private static string? PathInMount(string program, string directory, SandboxPlan sandbox)
     {
         if (!program.Contains('/'))
             return null;
         var full = Path.GetFullPath(program, directory);
-        return ns.Mounts.Any(mount => MountPlan.IsWithin(full, mount.Target)) ? full : null;
+        return sandbox.Mounts.Any(mount => MountPlan.IsWithin(full, mount.Target)) ? full : null;
     }
 
     /// <returns>null if the task runs as the daemon's user</returns>
@@ -134,10 +134,10 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     /// <summary>In its own network namespace, the task listens directly on the target port.</summary>
     private static PortConfig OnTargetPort(PortConfig port) => port with { Published = port.Target, HostIp = "" };
 
-    private static string Directory(ContainerSpec spec, SandboxPlan ns)
+    private static string Directory(ContainerSpec spec, SandboxPlan sandbox)
     {
         var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
-        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || ns.Mounts.Any(mount =>
+        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || sandbox.Mounts.Any(mount =>
             MountPlan.IsWithin(directory, mount.Target) || MountPlan.IsWithin(mount.Target, directory))))
             Unsupported.Reject($"there is no directory {directory} on this host (an absolute path is needed)");
         return directory;
@@ -187,14 +187,14 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         SignalNames.Parse(name.Length == 0 ? "SIGTERM" : name)
         ?? throw new RuntimeException(RuntimeFailure.Rejected, $"unknown signal {name}");
 
-    private static ImmutableArray<string> HealthTest(HealthCheck? health, SandboxPlan ns)
+    private static ImmutableArray<string> HealthTest(HealthCheck? health, SandboxPlan sandbox)
     {
         var test = health?.Test ?? [];
         if (test is not ([] or ["NONE", ..] or ["CMD", _, ..] or ["CMD-SHELL", _]))
             Unsupported.Reject($"invalid health check {test[0]}: use NONE, or CMD or CMD-SHELL with a command");
         if (test is [] or ["NONE", ..])
             return [];
-        if (!ns.IsHost)
+        if (!sandbox.IsHost)
             RequireTool(Nsenter.Program, "a health check in its namespaces");
         return test;
     }

@@ -13,7 +13,7 @@ internal static class Unsupported
     private const string HostGateway = "host-gateway";
 
     /// <exception cref="RuntimeException">Rejected, naming the first setting that cannot be honoured</exception>
-    internal static void Check(ContainerSpec spec, SandboxPlan ns)
+    internal static void Check(ContainerSpec spec, SandboxPlan sandbox)
     {
         RejectIf(spec.Tty, "a terminal");
         RejectIf(spec.OpenStdin, "standard input kept open");
@@ -23,8 +23,8 @@ internal static class Unsupported
         RejectIf(spec.Sysctls.Count > 0, "kernel parameters (sysctls)");
         RejectIf(spec.Hosts.Any(line => line.TrimStart().StartsWith(HostGateway, StringComparison.Ordinal)),
             $"the host's address as {HostGateway}");
-        RejectIf(!spec.Hosts.IsEmpty && ns.Hosts.IsEmpty, "extra hosts without networks");
-        RejectIf(spec.Dns is { } dns && ns.ResolverFile.Length == 0 && !(dns.Nameservers.IsEmpty && dns.Search.IsEmpty
+        RejectIf(!spec.Hosts.IsEmpty && sandbox.Hosts.IsEmpty, "extra hosts without networks");
+        RejectIf(spec.Dns is { } dns && sandbox.ResolverFile.Length == 0 && !(dns.Nameservers.IsEmpty && dns.Search.IsEmpty
             && dns.Options.IsEmpty), "DNS settings without networks");
     }
 
