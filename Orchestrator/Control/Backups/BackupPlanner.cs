@@ -19,7 +19,7 @@ public static class BackupPlanner
     /// <summary>The timeout for a job that uses the volume to end, or for availability limits to allow it.</summary>
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
-    /// <summary>The run waits for the requests of its <see cref="StepPlan"/>.</summary>
+    /// <summary>Whether a worker must run restic in this phase. The first run prepares and prunes for all.</summary>
     public static bool HasStep(BackupRun run) => run.Error.Length == 0 && run.Phase switch
     {
         BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirst,
@@ -61,19 +61,12 @@ public static class BackupPlanner
         // An error is first copied to all runs (below), which stops their steps. The group fails once these have ended.
         if (runs.All(entry => entry.Error.Length > 0))
             return runs.Any(entry => hasWorker(entry.Id)) ? [] : transitions.Fail(run.Error);
-        var isStopping = runs.All(entry => entry.Phase == BackupPhase.Stopping);
-        var error = ErrorOf(runs, isStopping, now);
-        if (transitions.WasResumedEarly)
-            error ??= Suspensions.ResumedError;
-        var isWaitingBackup = !run.IsRestore && IsWaitingToStop(run);
-        if (isWaitingBackup && runs.Any(entry => restoring.Contains(entry.Subject)))
-            error ??= "cancelled for a restore, while it waited to stop the tasks";
-        if (error is not null)
+        if (ErrorOf(run, transitions, restoring, now) is { } error)
             return [.. runs.Select(entry => Change.Update(entry with { Error = error }))];
         // A waiting backup lets others use the repository. Wait for them: their pruning would lock it in the downtime.
-        if (isWaitingBackup && runs.Any(entry => IsRepositoryBusy(entry, started)))
+        if (IsWaitingBackup(run) && runs.Any(entry => IsRepositoryBusy(entry, started)))
             return [];
-        if (isStopping)
+        if (AreAllStopping(runs))
             return transitions.StopTasks();
         return run.Phase switch
         {
@@ -84,12 +77,28 @@ public static class BackupPlanner
         };
     }
 
-    /// <summary>A group's first error or timeout. A run in Stopping has none while others still transfer.</summary>
-    private static string? ErrorOf(BackupRun[] runs, bool areAllStopping, DateTimeOffset now) =>
-        Array.Find(runs, entry => entry.Error.Length > 0)?.Error ?? runs
-            .Where(entry => areAllStopping || entry.Phase != BackupPhase.Stopping)
-            .Select(entry => TimeoutError(entry, runs.Max(other => other.PhaseStartedAt), now))
-            .FirstOrDefault(text => text is not null);
+    /// <returns>why the group must fail; null if it can continue</returns>
+    private static string? ErrorOf(
+        BackupRun run, RunTransitions transitions, HashSet<string> restoring, DateTimeOffset now)
+    {
+        var runs = transitions.Runs;
+        if ((Array.Find(runs, entry => entry.Error.Length > 0)?.Error ?? FirstTimeout(runs, now)) is { } error)
+            return error;
+        if (transitions.WasResumedEarly)
+            return Suspensions.ResumedError;
+        var blocksRestore = IsWaitingBackup(run) && runs.Any(entry => restoring.Contains(entry.Subject));
+        return blocksRestore ? "cancelled for a restore, while it waited to stop the tasks" : null;
+    }
+
+    /// <summary>A run in Stopping does not time out while other runs of its group still transfer data.</summary>
+    private static string? FirstTimeout(BackupRun[] runs, DateTimeOffset now) => runs
+        .Where(entry => entry.Phase != BackupPhase.Stopping || AreAllStopping(runs))
+        .Select(entry => TimeoutError(entry, runs.Max(other => other.PhaseStartedAt), now))
+        .FirstOrDefault(text => text is not null);
+
+    private static bool AreAllStopping(BackupRun[] runs) => runs.All(entry => entry.Phase == BackupPhase.Stopping);
+
+    private static bool IsWaitingBackup(BackupRun run) => !run.IsRestore && IsWaitingToStop(run);
 
     private static ImmutableArray<Change> TryAdmit(
         StateSnapshot state, BackupRun run, RunTransitions transitions, BackupRun[] started, DateTimeOffset now)
@@ -103,14 +112,13 @@ public static class BackupPlanner
 
     private static bool NeedsRepository(BackupRun restore) =>
         restore is { Phase: BackupPhase.Preparing or BackupPhase.Restoring or BackupPhase.Importing }
-            or { Phase: BackupPhase.Queued, Group.Length: > 0 }
+            or { Phase: BackupPhase.Queued, Group.Length: > 0 } // its snapshots are already chosen
             or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsNewCopy: true };
 
     /// <summary>Such a run may be waiting for the restore of another replica, so it must not block others.</summary>
     private static bool IsWaitingToStop(BackupRun run) =>
         run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
 
-    /// <summary>See <see cref="ReasonToStayQueued"/> for the rule.</summary>
     private static bool IsRepositoryBusy(BackupRun run, BackupRun[] started) => started.Any(other =>
         !IsWaitingToStop(other) && SharesRepository(run, other)
         && (other.Namespace == run.Namespace || other.Phase == BackupPhase.Preparing));
@@ -128,7 +136,7 @@ public static class BackupPlanner
         return now - since <= limit ? null
             : $"the limit of {limit.TotalHours:0} h was reached in the phase {run.Phase.ToString().ToLowerInvariant()}"
                 + (run.Waiting.Length > 0 ? $": {run.Waiting}" : "")
-                + (!run.IsRestore && IsWaitingToStop(run) ? ". A dump or a live backup needs no stop" : "");
+                + (IsWaitingBackup(run) ? ". A dump or a live backup needs no stop" : "");
     }
 
     /// <summary>

@@ -11,7 +11,6 @@ namespace Orchestrator.Control.Networks;
 public static class ServiceClaims
 {
     /// <param name="desired">a new or updated service; existing allocations are kept</param>
-    /// <param name="problem">the user-facing error</param>
     public static bool TryAllocate(
         StateSnapshot state, Service desired, [NotNullWhen(true)] out Service? service,
         [NotNullWhen(false)] out string? problem)
@@ -82,6 +81,7 @@ public static class ServiceClaims
             if (network.Spec.Ingress)
                 return $"Service cannot be explicitly attached to the ingress network \"{network.Spec.Name}\"";
         }
+        // A service without networks may still need the ingress network, unless it shares another task's network.
         var joinsIngress = spec.Template.Networks.IsEmpty
             && (spec.Namespace.Length > 0 || GatewayOptions.Domains.IsSet(spec))
             && !Dependencies.Of(spec).Any(dependency => dependency.Network);
@@ -91,10 +91,7 @@ public static class ServiceClaims
             : null;
     }
 
-    /// <summary>
-    /// Docker's API shows an ingress address for every service that publishes ports. No traffic uses it when the
-    /// service has other networks, so a full ingress network is no error.
-    /// </summary>
+    /// <summary>Only for Docker's API: traffic uses the other networks, so a full network is no error.</summary>
     private static NetworkAddress? IngressAddress(
         StateSnapshot state, ServiceId service, ImmutableArray<NetworkAddress> others)
     {
@@ -104,7 +101,7 @@ public static class ServiceClaims
             ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
     }
 
-    /// <summary>The VIPs of <c>primary.NAME</c>. Also with dnsrr: cached DNS answers must follow a failover.</summary>
+    /// <summary>VIPs of a database's primary replica. Also with dnsrr: cached answers must follow a failover.</summary>
     /// <param name="taken">the service's other virtual addresses</param>
     private static bool TryFindPrimaryAddresses(
         StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> taken,

@@ -32,7 +32,7 @@ internal static class Reaper
         var newestFirst = slot.OrderByDescending(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal).ToLookup(task => task.Desired <= TaskState.Complete);
         var (active, past) = (newestFirst[true], newestFirst[false]);
-        // Failed tasks are more informative than tasks that were only replaced.
+        // Keep the newest past task, then failed ones: they are more informative than tasks that were only replaced.
         var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
         foreach (var old in bestFirst.Skip(limit - active.Count()))
             if (IsHistory(old) && !IsStillNeeded(plan, old, active)
@@ -55,7 +55,7 @@ internal static class Reaper
     private static bool IsOnRemovedNode(TaskPlan plan, ServiceTask task) =>
         !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
 
-    /// <summary>The node has been down for too long. Exempts tasks that still wait for it to return.</summary>
+    /// <summary>The node has been down for too long. Exempts tasks in a failover, and those that wait for it.</summary>
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
         if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsSetAside(task))
@@ -67,7 +67,7 @@ internal static class Reaper
         if (task.Desired <= TaskState.Complete && plan.State.Service(task.ServiceId) is { } service)
         {
             if (Rescheduling.Of(service.Spec, plan.State.Cluster?.Spec) is not { } wait)
-                return false;
+                return false; // the service never reschedules its tasks
             timeout = wait > timeout ? wait : timeout;
         }
         return plan.IsDue(status.Since + timeout);

@@ -34,7 +34,7 @@ internal static class Replacement
                 if (plan.TryStop(task, cause) && !hasSuccessor)
                     CreateFor(plan, progress, task, MoveRecord(task, plan.Now));
             }
-            else if (task.Eviction is { IsGraceful: false })
+            else if (task.Eviction is { IsGraceful: false }) // does not wait for a successor
                 Replace(plan, progress, task, MoveRecord(task, plan.Now));
         }
     }

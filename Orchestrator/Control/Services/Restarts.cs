@@ -22,10 +22,7 @@ public static class Restarts
     public static RestartPolicy? PolicyFor(StateSnapshot state, ServiceTask task) =>
         (state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task)).Template.Restart;
 
-    /// <summary>
-    /// The desired state shown to users. A task that will not be restarted keeps its slot and its stored
-    /// <see cref="ServiceTask.Desired"/>, but must not be shown as desired to run.
-    /// </summary>
+    /// <summary>The desired state to show. A final task keeps its slot and stored state, but will not run.</summary>
     public static TaskState DesiredOf(StateSnapshot state, ServiceTask task) =>
         task.Status.State != task.Goal && IsFinal(state, task) ? TaskState.Shutdown : task.Desired;
 
@@ -70,7 +67,7 @@ public static class Restarts
         return moved with
         {
             Failures = RanStably(ended) ? 0 : moved.Failures,
-            Failed = ended.Run == 0 ? 0 : moved.Failed + ended.Status.Restarts,
+            Failed = ended.Run == 0 ? 0 : moved.Failed + ended.Status.Restarts, // counted only in a job's run
         };
     }
 

@@ -12,7 +12,7 @@ public static class GatewayPorts
     public static GatewaySettings? SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
 
-    /// <summary>The object's keys in the store's index: all TCP ports, since keys cannot depend on settings.</summary>
+    /// <summary>The object's keys (claims) in the store's index: all TCP ports, as the gateway's can change.</summary>
     public static IEnumerable<string> ClaimsOf(IStoreObject value) =>
         PortsOf(value).Where(IsFixedTcp).Select(port => PrefixOf(port) + value.Key);
 

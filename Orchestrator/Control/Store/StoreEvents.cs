@@ -5,8 +5,6 @@ namespace Orchestrator.Control.Store;
 /// <summary>Derives the events of a transaction from the rules of the kinds that it changes. Pure.</summary>
 internal static class StoreEvents
 {
-    /// <param name="before">the state that the transaction was applied to</param>
-    /// <param name="after">the resulting state</param>
     public static EventLog After(StateSnapshot before, Transaction transaction, StateSnapshot after)
     {
         var at = TimeOf(before.Events, transaction);

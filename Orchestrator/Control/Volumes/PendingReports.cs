@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Volumes;
 /// </summary>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
-    /// <summary>Omits the old node IDs of hosts that have reported under a new one.</summary>
+    /// <summary>Nodes that are down come last. Omits the old IDs of hosts that have reported under a new one.</summary>
     public Node[] UnreportedNodes => field ??=
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
@@ -59,29 +59,33 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     public string? ReasonToWait(string name, bool failsOver)
     {
         var copies = state.Volumes.StartingWith($"{name}/").Select(row => row.Value).ToList();
-        if (copies.Exists(copy => copy.IsActive) && !copies.Exists(MayBeOutdated))
+        var hasActiveCopy = copies.Exists(copy => copy.IsActive);
+        if (hasActiveCopy && !copies.Exists(MayBeOutdated))
             return null;
-        if (UnreportedNodes is [var node, ..])
+        if (UnreportedNodes is [var node, ..] && !MayIgnore(node, copies, failsOver))
         {
             var host = node.Description.Hostname;
-            var noun = copies.Exists(copy => copy.IsActive) ? "a newer copy of volume" : "volume";
+            var noun = hasActiveCopy ? "a newer copy of volume" : "volume";
             var reason = $"{noun} {EngineNames.DisplayName(name)} may be on node {host}, which has not connected "
                 + "since the cluster was restored";
-            if (!node.IsDown)
-                return reason;
-            if (!failsOver && !copies.Exists(copy => WasResetWhileDown(node, copy)))
-                return $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}";
+            return !node.IsDown ? reason
+                : $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}";
         }
-        return UnstoredVolumes.Contains(name) ? $"a copy of volume {EngineNames.DisplayName(name)} is being added" : null;
+        return !UnstoredVolumes.Contains(name) ? null
+            : $"a copy of volume {EngineNames.DisplayName(name)} is being added";
     }
 
-    /// <summary>The copy became current before the restore. If it was replaced later, its node may not know.</summary>
+    /// <summary>The user has accepted the loss of a down node's data, by a failover setting or a reset.</summary>
+    private static bool MayIgnore(Node node, List<Volume> copies, bool failsOver) =>
+        node.IsDown && (failsOver || copies.Exists(copy => WasResetWhileDown(node, copy)));
+
+    /// <summary>It became active before the last restore (fork). If replaced later, its node may not know.</summary>
     private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Forks is [.., var restore]
         && copy.Generation < restore.At.ToUnixTimeMilliseconds()
         && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
 
     /// <summary>A user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
-    /// <remarks>The generation is the time at which the copy last became current or stale.</remarks>
+    /// <remarks>The generation is the Unix time at which the copy last became active or stale (replaced).</remarks>
     private static bool WasResetWhileDown(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
 }

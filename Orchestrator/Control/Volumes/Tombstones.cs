@@ -12,7 +12,7 @@ internal static class Tombstones
 {
     /// <summary>Adds a tombstone for each node that may have such a copy.</summary>
     /// <param name="requestId">a unique ID for this removal</param>
-    /// <returns>preconditions on those nodes, to commit together with the draft's changes</returns>
+    /// <returns>version checks on those nodes, to commit together with the pending changes in the draft</returns>
     public static Change[] Add(
         StateSnapshot state, VolumeDraft draft, string name, string requestId, DateTimeOffset now)
     {

@@ -38,10 +38,7 @@ internal sealed partial class FormatUpgradeLoop(
     private partial void LogRaised(int level);
 }
 
-/// <summary>
-/// Computes the highest <see cref="StateSnapshot.Format"/> that every manager can read. An unreachable manager may run
-/// any version, so it blocks the increase.
-/// </summary>
+/// <summary>Finds the highest format that all managers can read. An unreachable one may run any version.</summary>
 internal static class FormatUpgrade
 {
     /// <param name="status">the leader's view of the managers</param>

@@ -44,7 +44,7 @@ internal static class ProxyRules
         return routes.Any() ? [gateway.HttpPort] : [];
     }
 
-    /// <param name="port">one of <see cref="GatewayPorts"/></param>
+    /// <summary>The rules for one of the <see cref="GatewayPorts"/>. The interfaces <c>t*</c> lead to tasks.</summary>
     internal static string Gateway(uint port, NetworkView view)
     {
         var gateway = PlacementOf(view);
@@ -63,8 +63,8 @@ internal static class ProxyRules
     }
 
     /// <summary>
-    /// <c>socket</c> looks up the packet's destination, so the first rule sets it to the listener. Without a proxy, the
-    /// second rule restores it, and the chain's next rule balances the connection.
+    /// Redirects only while the proxy listens. The <c>socket</c> match tests the packet's destination, so the first
+    /// rule sets it to the listener. If none exists, the second rule restores it, and ordinary load balancing applies.
     /// </summary>
     /// <remarks>
     /// <c>tproxy</c> is no substitute. It hands the SYN to the listener even if an earlier connection from the same

@@ -6,7 +6,6 @@ namespace Orchestrator.NodeAgent.Networks;
 /// <summary>Builds the settings with which the runtime connects a task to its networks.</summary>
 internal static class TaskAttachments
 {
-    /// <param name="mtu">the MTU of the task's networks</param>
     /// <param name="hasIpv6">the kernel supports IPv6</param>
     /// <returns>one <see cref="Attachment"/> text per network; empty for a network of the engine's own</returns>
     internal static ImmutableArray<string> Of(TaskNetworks task, int mtu, bool hasIpv6)

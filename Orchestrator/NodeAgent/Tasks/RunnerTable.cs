@@ -7,14 +7,15 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Owns the <see cref="TaskRunner"/> of each task on this node, and runs their loops.</summary>
+/// <summary>Owns a <see cref="TaskRunner"/> (control loop) for each task on this node. A listing is the runtime's list
+/// of containers; a listed container is unclaimed until its task has a runner.</summary>
 internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
-    private readonly ConcurrentDictionary<TaskId, TaskId> _replacementOf = new();
+    private readonly ConcurrentDictionary<TaskId, TaskId> _replacementOf = new(); // waits for the key's task to end
     private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed = [];
     private readonly Dictionary<TaskRunner, Task> _loops = [];
     private readonly Signal _emptied = new(agent.Clock);
@@ -22,7 +23,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
     private BackupReads? _backupReads;
     private bool _hasListing;
-    private volatile bool _hasSharing;
+    private volatile bool _hasSharing; // a task has shared another's network or volumes; otherwise searches are skipped
 
     /// <summary>Completes unless another host (a cloned VM) has this node's ID. Restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
@@ -108,18 +109,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     /// <param name="isFresh">whether the container listing in <see cref="_unclaimed"/> is current</param>
     private TaskRecord Add(TaskRecord task, bool isFresh)
     {
-        ImmutableArray<ContainerObservation>? listed = null; // unknown without a listing
-        if (_unclaimed.Remove(task.TaskId, out var found))
-            listed = found;
-        else if (_hasListing)
-            listed = ImmutableArray<ContainerObservation>.Empty;
         if (task.Boot.Length == 0)
-            task = task with { Boot = agent.Uptime().Boot };
-        // A listing does not show whether a host or engine shutdown ended a container, so it is inspected again.
-        if (listed?.Any(task.IsMain) == false && Interruptions.NeedsCheck(task, null))
-            listed = null;
-        isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
-        var view = TaskProgress.Initial(task, listed, isFresh);
+            task = task with { Boot = agent.Uptime().Boot }; // the host's boot ID, which reveals a reboot
+        var view = ClaimContainers(task, isFresh);
         _hasSharing |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
@@ -130,6 +122,20 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             _loops[runner] = RunLoopAsync(runner, _stop.Token);
         events.Changed();
         return view.Task;
+    }
+
+    /// <summary>Pairs the task with its listed containers. If their state is unknown, the runner inspects.</summary>
+    private TaskAndContainer ClaimContainers(TaskRecord task, bool isFresh)
+    {
+        var isListed = _unclaimed.Remove(task.TaskId, out var found);
+        var listed = isListed ? found : ImmutableArray<ContainerObservation>.Empty;
+        if (!isListed && !_hasListing)
+            return TaskProgress.Initial(task, listed: null, isFresh: false);
+        // A listing does not show whether a host or engine shutdown removed or ended a container.
+        if (!listed.Any(task.IsMain) && Interruptions.NeedsCheck(task, null))
+            return TaskProgress.Initial(task, listed: null, isFresh: false);
+        var mayBeInterrupted = listed.Any(container => Interruptions.NeedsCheck(task, container));
+        return TaskProgress.Initial(task, listed, isFresh && !mayBeInterrupted);
     }
 
     private async Task RunLoopAsync(TaskRunner runner, CancellationToken ct)
@@ -161,7 +167,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         }
     }
 
-    /// <summary>When a task starts running, retries the tasks that share its network or volumes.</summary>
+    /// <summary>An ended task starts its replacement. A running task wakes those that share its resources.</summary>
     private void StatusChanged(TaskId task, TaskStatus status)
     {
         events.StatusChanged(task, status);

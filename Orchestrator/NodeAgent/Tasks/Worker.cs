@@ -22,7 +22,6 @@ internal sealed partial class Worker(
     private readonly ILogger _log = agent.Loggers.For("Agents.Worker");
     private bool _hasAllAssignments;
 
-    /// <summary>Called when the runtime does not list its containers.</summary>
     public Action ListFailed { get; init; } = static () => { };
 
     /// <summary>Restores the previous run's tasks, with their current containers if the runtime responds.</summary>

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A log's directory, disk, keys and size settings.</summary>
 public sealed record LogEnv
 {
     public required string Directory { get; init; }

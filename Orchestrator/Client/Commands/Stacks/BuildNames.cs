@@ -29,19 +29,24 @@ internal static class BuildNames
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
-            var buildsPrivately = BuildsPrivately(caller, defaultNames.Contains(ImageName.NamesOf(image)[^1]));
             var privateName = PrivateImages.NameOf(caller.Namespace, image);
-            var isDeployedPrivately = deployed.Contains(PrivateImages.RepositoryOf(privateName));
-            // Another stack's build must never replace an image that this stack pulls from a registry.
-            var mayUseEarlierBuild = (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
-                && plan.BuildableImages.Contains(image) && !deployed.Contains(PrivateImages.RepositoryOf(image));
-            // A stack keeps using a private name. An image that is not built now needs an existing private build.
-            var isPrivate = builtNow.Contains(image)
-                ? isDeployedPrivately || buildsPrivately
-                : pushed.Contains(privateName) && (isDeployedPrivately || mayUseEarlierBuild);
+            var isAvailable = builtNow.Contains(image) || pushed.Contains(privateName);
+            if (isAvailable && (IsDeployed(privateName) || BecomesPrivate(image))) // a stack keeps a private name
                 names[image] = privateName;
         }
         return names;
+
+        bool IsDeployed(string image) => deployed.Contains(PrivateImages.RepositoryOf(image));
+
+        bool BecomesPrivate(string image)
+        {
+            var buildsPrivately = BuildsPrivately(caller, defaultNames.Contains(ImageName.NamesOf(image)[^1]));
+            if (builtNow.Contains(image))
+                return buildsPrivately;
+            // An earlier build may be another stack's, and must never replace an image that this stack pulls.
+            return (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
+                && plan.BuildableImages.Contains(image) && !IsDeployed(image);
+        }
     }
 
     /// <summary>

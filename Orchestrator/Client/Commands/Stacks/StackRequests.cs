@@ -12,7 +12,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
 /// Turns the changes of one namespace (<see cref="StackSteps"/>) into API requests, in this order: networks, secrets
-/// and configs, services, backup policies, removals. A "service name" is an object like a Kubernetes Service.
+/// and configs, services, backup policies, removals. A "service name" is an object like a Kubernetes Service. The
+/// requests are either submitted to a manager together, or sent one by one with their <c>SendAsync</c> functions.
 /// </summary>
 internal sealed class StackRequests
 {
@@ -62,7 +63,7 @@ internal sealed class StackRequests
 
     private StackSteps Steps => _ns.Steps;
 
-    /// <summary>Copies the results of the validation into the steps.</summary>
+    /// <summary>Copies the results of the manager's dry run into the steps.</summary>
     public void ApplyResults() => _ns.Steps = Steps with
     {
         Services =
@@ -83,7 +84,7 @@ internal sealed class StackRequests
         return Steps.Services.Any(step => step.IsChange) ? _all : _all.Where(request => request != bind);
     }
 
-    /// <summary>After this, the paths are bound with a request of their own.</summary>
+    /// <summary>The requests will be sent one by one instead, so the bind mounts must be prepared again.</summary>
     public void AbandonSubmission() => _arePathsPrepared = false;
 
     private void Add(IEnumerable<StackRequest> requests)
@@ -178,6 +179,7 @@ internal sealed class StackRequests
             yield return new(Run, "bind paths", _ns.Plan.Name, PreparePathsAsync)
             {
                 Subject = "bind mounts", Body = body,
+                // Pinning is optional with an older manager, without the permission, and if no service changes.
                 Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
                     || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
             };
@@ -186,7 +188,7 @@ internal sealed class StackRequests
     private Task PreparePathsAsync(CancellationToken ct) =>
         PreparePathsAsync(request => Run.Api.BindPathsAsync(request, ct), ct);
 
-    /// <summary>Runs once, before the first service. Folders are also needed if no path is bound.</summary>
+    /// <summary>Runs once, before the first service. Creates the folders even if no path pins a task.</summary>
     private async Task PreparePathsAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> bind, CancellationToken ct)
     {
         if (_arePathsPrepared)
@@ -214,7 +216,7 @@ internal sealed class StackRequests
     {
         var step = Steps.Services[index];
         var spec = step.Wanted;
-        // A rotation also updates a service that is about to drop the file.
+        // A rotation updates every service that uses the secret or config, even one that is about to drop it.
         var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(x =>
             Earlier("rotate secret", x.SecretNames()).Concat(Earlier("rotate config", x.ConfigNames())));
         var line = step.Before is null

@@ -44,8 +44,8 @@ internal sealed partial class EnvironmentFile(
             Skip(line.Length + 1);
             return;
         }
-        var end = line.AsSpan().IndexOfAny('=', ':');
-        var name = (end < 0 ? line : line[..end]).Trim();
+        var separator = line.AsSpan().IndexOfAny('=', ':'); // without one, the value comes from the known variables
+        var name = (separator < 0 ? line : line[..separator]).Trim();
         if (name.StartsWith(Export, StringComparison.Ordinal))
             name = name[Export.Length..].TrimStart();
         if (!IsName(name))
@@ -56,11 +56,11 @@ internal sealed partial class EnvironmentFile(
             Skip(line.Length + 1);
             return;
         }
-        Skip(end < 0 ? line.Length : end + 1);
+        Skip(separator < 0 ? line.Length : separator + 1);
         try
         {
-            values[name] = end < 0 ? lookUp(name) ?? values.GetValueOrDefault(name) : ReadValue(location);
-            if (end >= 0 && line[end] == '=' && values[name] != line[(end + 1)..])
+            values[name] = separator < 0 ? lookUp(name) ?? values.GetValueOrDefault(name) : ReadValue(location);
+            if (separator >= 0 && line[separator] == '=' && values[name] != line[(separator + 1)..])
                 _onRewritten?.Invoke(name, location);
         }
         catch (FormatException e)
@@ -96,7 +96,7 @@ internal sealed partial class EnvironmentFile(
     {
         var end = _position + 1;
         while (end < _text.Length && _text[end] != quote)
-            end += _text[end] == '\\' && (quote == '"' || !EndsValue(end + 1)) ? 2 : 1;
+            end += _text[end] == '\\' && (quote == '"' || !EndsValue(end + 1)) ? 2 : 1; // skips an escaped character
         length = end + 1 - _position;
         if (end >= _text.Length)
             throw new FormatException($"the quote {quote} is never closed");

@@ -2,8 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>One backup or restore of a volume, or of the cluster state.</summary>
-/// <remarks>Each phase has one step, its restic requests, which a new leader repeats.</remarks>
+/// <summary>One backup or restore with restic: of a volume's files, a database dump, or the cluster state.</summary>
+/// <remarks>A step is the restic work of one phase. A new leader repeats it.</remarks>
 [MessagePackObject]
 public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 {
@@ -51,7 +51,6 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(16)] public long BytesTotal { get; init; }
 
-    /// <summary>Why the run is waiting.</summary>
     [Key(17)] public string Waiting { get; init; } = "";
 
     /// <summary>In an unfinished run, a request to stop it. Its volumes stay reserved until its step ends.</summary>
@@ -61,7 +60,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     /// <summary>
     /// A lineage is an ID of a volume's data, and changes when the volume is wiped. For a backup, the lineage whose
-    /// snapshots count as good. For a restore, the lineage that the volume gets; empty to keep its own.
+    /// snapshots are accepted as the volume's data. For a restore, the volume's new lineage; empty to keep its own.
     /// </summary>
     [Key(20)] public string Lineage { get; init; } = "";
 
@@ -77,7 +76,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The restore skips the other volumes that were saved together with this one.</summary>
     [Key(24)] public bool IsAlone { get; init; }
 
-    /// <summary>The tasks' other volumes that this restore's author may not replace, without prefixes.</summary>
+    /// <summary>The tasks' other volumes that the requesting user may not replace, without namespaces.</summary>
     [Key(25)] public ImmutableArray<string> ForbiddenVolumes { get; init; } = [];
 
     /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
@@ -89,7 +88,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The dump is loaded into a new Docker volume (a copy) instead of the running task's.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }
 
-    /// <summary>The new copy starts with the files of the current one, so data outside the dump stays.</summary>
+    /// <summary>The new Docker volume starts with the current one's files, so data outside the dump stays.</summary>
     [Key(29)] public bool CopiesFiles { get; init; }
 
     /// <summary>No service mounts the volume, so a temporary one loads the dump.</summary>
@@ -124,7 +123,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     public bool IsFinished => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
-    /// <summary>Equal for the runs of one volume, and for those of the cluster state.</summary>
+    /// <summary>Identifies the data that is saved or restored: one volume, or the cluster state.</summary>
     public string Subject => BackupPolicy.KeyOf(Namespace, Volume);
 
     public BackupRun WithWarning(string warning) =>
@@ -137,7 +136,7 @@ public enum BackupPhase
 {
     Queued = 0,
     Preparing = 1,
-    Precopying = 2,
+    Precopying = 2, // a first pass while the tasks still run, which shortens the downtime
 
     /// <summary>Waits for the end of the volume's tasks.</summary>
     Stopping = 3,
@@ -152,6 +151,6 @@ public enum BackupPhase
     Succeeded = 8,
     Failed = 9,
 
-    /// <summary>Waits for a task without traffic on the new copy, before <see cref="Importing"/>.</summary>
+    /// <summary>Before <see cref="Importing"/>: a task starts on the new Docker volume, without traffic.</summary>
     Starting = 10,
 }

@@ -280,7 +280,6 @@ public sealed record NetworkReceipt : AgentMessage
     [Key(0)] public ulong Number { get; init; }
 }
 
-/// <summary>A task's network attachment, with all the data that its node needs.</summary>
 [MessagePackObject]
 public sealed record AssignedNetwork
 {
@@ -305,13 +304,10 @@ public sealed record AttachRequest
     /// <summary>The engine's ID of the container's network endpoint.</summary>
     [Key(1)] public string Endpoint { get; init; } = "";
 
-    /// <summary>
-    /// See <see cref="AttachedContainer.Names"/>. Sent in a second request: the engine reports them after the join.
-    /// </summary>
+    /// <summary>The container's DNS names. Sent in a second request: the engine reports them after the join.</summary>
     [Key(2)] public ImmutableArray<string> Names { get; init; } = [];
 }
 
-/// <summary>Reports that an attached container has left its network.</summary>
 [MessagePackObject]
 public sealed record DetachRequest
 {
@@ -339,10 +335,7 @@ public sealed record NodeNetworking
     /// <summary>The node understands <see cref="RoutedNetwork.ExtraSubnets"/>.</summary>
     [Key(5)] public bool SupportsExtraSubnets { get; init; }
 
-    /// <summary>
-    /// Why the proxy does not run, or what it cannot use; empty if it works or is not needed. Unlike
-    /// <see cref="Error"/>, it does not keep tasks off the node.
-    /// </summary>
+    /// <summary>Why the proxy fails, wholly or partly; otherwise empty. It does not keep tasks off the node.</summary>
     [Key(6)] public string ProxyError { get; init; } = "";
 
     /// <inheritdoc cref="ProxyReport.FailingRoutes"/>

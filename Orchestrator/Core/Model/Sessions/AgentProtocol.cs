@@ -144,13 +144,11 @@ public sealed record Assignment
 
     [Key(8)] public required TaskTemplate Template { get; init; }
 
-    /// <summary>Ports to bind on the host.</summary>
     [Key(9)] public ImmutableArray<PortConfig> HostPorts { get; init; } = [];
 
     /// <summary>A secret: never logged. Sent only until the container exists.</summary>
     [Key(10)] public string RegistryAuth { get; init; } = "";
 
-    /// <summary>The generic resource units granted to this task.</summary>
     [Key(11)] public ImmutableArray<GenericResource> Granted { get; init; } = [];
 
     /// <summary>The tasks whose network or volumes this task shares.</summary>
@@ -327,10 +325,7 @@ public enum LogStream
 [Union(1, typeof(LogEnd))]
 public abstract record LogMessage;
 
-/// <summary>
-/// One log line, including its line break. Lines over 64 KiB are split into chunks of that size; only the last chunk
-/// may be shorter, and it has the line break.
-/// </summary>
+/// <summary>A log line with its line break. A line over 64 KiB is sent as chunks of that size and the rest.</summary>
 [MessagePackObject]
 public sealed record LogLine : LogMessage
 {

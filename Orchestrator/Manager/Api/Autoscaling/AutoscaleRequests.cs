@@ -11,10 +11,10 @@ internal static class AutoscaleRequests
     /// <summary>An update that enables autoscaling without a count starts from the current one, not from 1.</summary>
     public static void KeepCount(ServiceSpecDto sent, StateSnapshot state, Service stored)
     {
-        if (sent.Labels?.ContainsKey(AutoscaleOptions.Policy.Label) == true
-            && stored.Spec.Mode.Kind == ModeKind.Replicated
-            && sent.Mode is null or { Replicated.Replicas: null } or
-                { Replicated: null, Global: null, ReplicatedJob: null, GlobalJob: null })
+        var omitsCount = sent.Mode is null or { Replicated.Replicas: null }
+            or { Replicated: null, Global: null, ReplicatedJob: null, GlobalJob: null };
+        var isAutoscaled = sent.Labels?.ContainsKey(AutoscaleOptions.Policy.Label) == true;
+        if (isAutoscaled && omitsCount && stored.Spec.Mode.Kind == ModeKind.Replicated)
             sent.Mode = (sent.Mode ?? new()) with { Replicated = new() { Replicas = state.ReplicasOf(stored) } };
     }
 

@@ -4,12 +4,12 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>
-/// Compares the stored certificates (one row per host) with those that services need (the demands), and lists what is
-/// due: row changes, signatures by the internal CA, ACME orders and renewal checks. Unused rows expire. Pure.
+/// Compares the stored certificates (one row per host) with those that services need (the demands), like cert-manager.
+/// Lists the due work: row changes, signing by the internal CA, ACME orders (attempts) and renewal checks. Pure.
 /// </summary>
 internal sealed class CertificatePlan
 {
-    /// <summary>Orders per namespace and attempt window. Let's Encrypt allows an account 300 in that time.</summary>
+    /// <summary>Orders per namespace within the rate limit's window. Let's Encrypt allows an account 300.</summary>
     public const int MaxAttempts = 100;
 
     public const int MaxAttemptsAtOtherCa = 1000;
@@ -17,7 +17,7 @@ internal sealed class CertificatePlan
     /// <summary>Unused rows kept for each namespace, and for all removed namespaces together.</summary>
     public const int MaxUnused = 500;
 
-    /// <summary>Attempts of a due renewal in one window that do not wait for the namespace's limit.</summary>
+    /// <summary>A due renewal may make this many attempts per window even if its namespace is at the limit.</summary>
     private const int ExemptRenewalAttempts = 5;
 
     /// <summary>No early retry follows this many orders in an hour: Let's Encrypt allows five failures.</summary>
@@ -114,34 +114,39 @@ internal sealed class CertificatePlan
             WakeAt(row.Current.RenewalCheckAt);
     }
 
-    /// <summary>The order waits during a backoff, which new settings end, and at the namespace's limit.</summary>
+    /// <summary>An order waits during the backoff after a failure, and while its namespace is at the limit.</summary>
     private void AddOrder(DomainCertificate row)
     {
-        if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
-        {
-            WakeAt(failure.RetryAt);
-            if (!failure.IsUnreachable)
-                return;
-            DateTimeOffset? allowedAt =
-                row.Attempts.Length >= MaxAttemptsPerHour ? row.Attempts[^MaxAttemptsPerHour].AddHours(1) : null;
-            if (allowedAt > _now)
-                WakeAt(allowedAt);
-            else
-                Unreachable.Add(row);
-            return;
-        }
         var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
-        if (_attempts[row.Namespace] < limit || row.Order is not null // an open order is continued
-            || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < ExemptRenewalAttempts))
-        {
+        if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
+            WaitForRetry(row); // changed settings end the backoff
+        else if (_attempts[row.Namespace] < limit || IsExemptFromLimit(row))
             _orders.Add(row);
-            return;
+        else
+        {
+            WakeAt(_now + TimeSpan.FromMinutes(1));
+            var next = CertificateRows.AtLimit(row, limit, _now);
+            if (next != row)
+                Update(next);
         }
-        WakeAt(_now + TimeSpan.FromMinutes(1));
-        var next = CertificateRows.AtLimit(row, limit, _now);
-        if (next != row)
-            Update(next);
     }
+
+    /// <summary>If the domain did not reach the gateway, the order may be retried before its backoff ends.</summary>
+    private void WaitForRetry(DomainCertificate row)
+    {
+        WakeAt(row.Failure!.RetryAt);
+        if (!row.Failure.IsUnreachable)
+            return;
+        DateTimeOffset? allowedAt =
+            row.Attempts.Length >= MaxAttemptsPerHour ? row.Attempts[^MaxAttemptsPerHour].AddHours(1) : null;
+        if (allowedAt > _now)
+            WakeAt(allowedAt);
+        else
+            Unreachable.Add(row);
+    }
+
+    private bool IsExemptFromLimit(DomainCertificate row) => row.Order is not null // an open order is continued
+        || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < ExemptRenewalAttempts);
 
     private bool IsRenewal(DomainCertificate row) =>
         row.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
@@ -156,11 +161,7 @@ internal sealed class CertificatePlan
             var next = CertificateRows.Unused(old);
             if (!hasNamespace && next.Spare is { } spare) // an ACME certificate that another source replaced
                 next = next with { Current = spare, Spare = null };
-            DateTimeOffset? end = null;
-            if (hasNamespace)
-                end = KeepUntil(next, isUnderLimit: kept < MaxUnused);
-            else if (kept < MaxUnused && next.Current is { Source: CertificateSource.Acme } ordered)
-                end = ordered.NotAfter; // a recreated namespace would otherwise hit the CA's limit for duplicates
+            var end = hasNamespace ? KeepUntil(next, kept < MaxUnused) : KeepOrphanUntil(next, kept < MaxUnused);
             if (end is null || end <= _now)
             {
                 Changes.Add(Change.Delete(old));
@@ -172,6 +173,10 @@ internal sealed class CertificatePlan
                 Update(next);
         }
     }
+
+    /// <summary>Keeps an ACME certificate: a recreated namespace would hit the CA's limit for duplicates.</summary>
+    private static DateTimeOffset? KeepOrphanUntil(DomainCertificate row, bool isUnderLimit) =>
+        isUnderLimit && row.Current is { Source: CertificateSource.Acme } ordered ? ordered.NotAfter : null;
 
     private static DateTimeOffset? KeepUntil(DomainCertificate row, bool isUnderLimit)
     {

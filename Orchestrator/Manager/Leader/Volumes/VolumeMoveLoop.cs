@@ -84,16 +84,18 @@ internal sealed class VolumeMoveLoop(
             hasActed |= await AdvanceMoveAsync(id, ct);
         if (store.Current is { Format: >= Formats.Pods, Volumes.IsEmpty: false } state)
             foreach (var id in state.VolumesByNode.Keys)
-            {
-                var current = store.Current;
-                if (current.Node(new(id)) is not { } node || Draining.MoveRequestOf(node) is null)
-                    continue;
-                if (DrainMoves.Next(current, node, ids.Next(), clock.GetUtcNow()) is not { IsEmpty: false } changes)
-                    continue;
-                await Loop.TryProposeAsync(proposer, changes, ct);
-                hasActed = true;
-            }
+                hasActed |= await StartDrainMovesAsync(new(id), ct);
         return hasActed;
+    }
+
+    private async Task<bool> StartDrainMovesAsync(NodeId id, CancellationToken ct)
+    {
+        var state = store.Current;
+        if (state.Node(id) is not { } node || Draining.MoveRequestOf(node) is null
+            || DrainMoves.Next(state, node, ids.Next(), clock.GetUtcNow()) is not { IsEmpty: false } changes)
+            return false;
+        await Loop.TryProposeAsync(proposer, changes, ct);
+        return true;
     }
 
     private async Task<bool> AdvanceMoveAsync(string id, CancellationToken ct)
@@ -105,7 +107,7 @@ internal sealed class VolumeMoveLoop(
         if (command == TransferCommand.Close && _transfers.Remove(id))
             await transfer!.DisposeAsync();
         if (!changes.IsEmpty && !await Loop.TryProposeAsync(proposer, changes, ct))
-            return true;
+            return true; // not committed: the command is not sent, and the next pass soon decides again
         if (command == TransferCommand.Open)
             _transfers.Add(id, Open(state, move));
         else if (command is not (TransferCommand.None or TransferCommand.Close))

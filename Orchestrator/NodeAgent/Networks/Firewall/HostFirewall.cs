@@ -2,10 +2,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>
-/// Opens the host's <c>iptables</c> firewall for overlay traffic. Docker and ufw drop forwarded packets, and ufw also
-/// drops incoming ones.
-/// </summary>
+/// <summary>Opens iptables for overlay traffic: Docker and ufw drop forwarded packets, and ufw incoming ones.</summary>
 internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings settings)
 {
     /// <summary>Both programs print this for rules that were written with nft.</summary>
@@ -31,7 +28,6 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
         IEnumerable<string> Plan(string program, string[] listing) => OpenCommands(program, listing, innerPort);
     }
 
-    /// <returns>whether all required rules exist</returns>
     internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
     {
         foreach (var program in InstalledPrograms())

@@ -150,7 +150,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         var temporary = TaskStorage.Of(service, state.New).Where(storage => storage.Kind == StorageKind.Temporary);
         var targets = temporary.Select(storage => storage.Mount).Concat(ofImage).Select(mount => mount.Target);
         foreach (var target in targets.Distinct())
-            if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null)
+            if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null) // its cutover has not begun
                 findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "
                     + "it with the stopped container: run docker swarm update --task-history-limit 5 first"));
             else

@@ -15,14 +15,7 @@ internal static class AbsolutePaths
     public static async Task<IReadOnlyDictionary<string, IReadOnlyList<string>>> FindAsync(
         Invocation run, StackSteps steps, CancellationToken ct)
     {
-        var uses = (
-            from step in steps.Services
-            where step.Wanted.Mode is not ({ Global: not null } or { GlobalJob: not null })
-            from mount in step.Wanted.Mounts()
-            where mount.Type == "bind" && !steps.ProjectPaths.ContainsKey(mount.Source!)
-            let path = MountSources.Normalize(mount.Source!)
-            where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
-            select new BindMount(path, step, mount)).ToList();
+        var uses = AbsoluteMounts(steps);
         uses.ForEach(KeepCreateOption);
         var newWriters = uses.FindAll(use => use is { Step.Before: null, Mount.ReadOnly: false });
         var found = new Dictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
@@ -43,6 +36,16 @@ internal static class AbsolutePaths
         }
         return found;
     }
+
+    /// <summary>Skips global services, paths in the project folder, system paths and templates.</summary>
+    private static List<BindMount> AbsoluteMounts(StackSteps steps) => (
+        from step in steps.Services
+        where step.Wanted.Mode is not ({ Global: not null } or { GlobalJob: not null })
+        from mount in step.Wanted.Mounts()
+        where mount.Type == "bind" && !steps.ProjectPaths.ContainsKey(mount.Source!)
+        let path = MountSources.Normalize(mount.Source!)
+        where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
+        select new BindMount(path, step, mount)).ToList();
 
     /// <summary>Dropping the option that the first deployment has added would replace the tasks.</summary>
     private static void KeepCreateOption(BindMount use)

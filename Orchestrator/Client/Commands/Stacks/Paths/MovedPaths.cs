@@ -25,14 +25,13 @@ internal static class MovedPaths
             select (Name: name, Old: old)).Distinct().ToList();
         foreach (var (name, old) in moves)
             run.Error.WriteLine($"{name} was {old}, and keeps the data of that path.");
-        plan = plan with
-        {
-            ProjectPaths = plan.ProjectPaths.SetItems(plan.ProjectPaths.Select(path => KeyValuePair.Create(
-                path.Key, moves.Select(move => OldPathOf(path.Value, move)).FirstOrDefault(x => x is not null)
-                    ?? path.Value))),
-        };
+        var keptPaths = plan.ProjectPaths.Select(path => KeyValuePair.Create(path.Key, KeptPathOf(path.Value)));
+        plan = plan with { ProjectPaths = plan.ProjectPaths.SetItems(keptPaths) };
         RequireNoFormerVolume(plan, deployed);
         return plan;
+
+        string KeptPathOf(string path) =>
+            moves.Select(move => OldPathOf(path, move)).FirstOrDefault(kept => kept is not null) ?? path;
     }
 
     /// <summary>Fails if an unmounted volume may have this path's data under an earlier name.</summary>

@@ -27,7 +27,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
     private readonly Upstream? _server = auth.Server is null ? null : upstreams.GetValueOrDefault(auth.Server.Service);
 
     /// <summary>While the authentication service has no ready task, the request may be held (queued).</summary>
-    /// <returns>null if the request is to be forwarded</returns>
+    /// <returns>the proxy's own response to the client; null if the request is approved</returns>
     public async Task<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests held)
     {
         var reply = await SendAsync(exchange);
@@ -78,10 +78,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
             catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException
                 or ObjectDisposedException)
             {
-                // A request that was sent may have crashed the task, so no other task receives it.
-                if (SentRequests.Contains(request)
-                    || e is not (HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
-                        or ObjectDisposedException))
+                if (!MayRetry(request, e))
                     return aborted.IsCancellationRequested ? LocalReply.ClientClosed : LocalReply.AuthUnavailable;
                 _server!.Pool.RecordFailure(
                     backend, _server.Service.Http.Policy, isUnreachable: true, exchange.Time.GetTimestamp());
@@ -93,6 +90,10 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
         }
         return LocalReply.NoTask;
     }
+
+    /// <summary>A request that was sent may have crashed the task, so no other task receives it.</summary>
+    private static bool MayRetry(HttpRequestMessage request, Exception e) => !SentRequests.Contains(request)
+        && e is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } or ObjectDisposedException;
 
     /// <summary>Normalized as for route matching, so that no spelling bypasses the rules for the host.</summary>
     private static string AuthorityOf(Exchange exchange)

@@ -1,12 +1,11 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>Ejects one task after consecutive failures, and admits a trial request after each ejection time.</summary>
-/// <param name="frequency">timestamp ticks per second</param>
+/// <summary>Ejects one task from load balancing after consecutive failures, like Envoy's outlier detection.</summary>
 internal sealed class CircuitBreaker(long frequency)
 {
     private int _failures;
 
-    /// <summary>A timestamp; 0 while the task is not ejected.</summary>
+    /// <summary>The timestamp from which one trial request is admitted (half-open); 0 while not ejected.</summary>
     private long _trialAt;
 
     /// <summary>The current ejection time, in timestamp units.</summary>
@@ -46,11 +45,11 @@ internal sealed class CircuitBreaker(long frequency)
         if (!isUnreachable)
             _period = full;
         else if (!IsEjected || _period == 0)
-            _period = Math.Min(full, frequency);
+            _period = Math.Min(full, frequency); // the first ejection lasts one second
         else if (now - _ejectedAt >= _period)
-            _period = Math.Min(full, _period * 2);
+            _period = Math.Min(full, _period * 2); // a trial request has failed
         else
-            return;
+            return; // a failure within the current ejection does not extend it
         _ejectedAt = now;
         Volatile.Write(ref _trialAt, now + _period);
     }
