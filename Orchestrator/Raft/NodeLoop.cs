@@ -65,7 +65,6 @@ internal sealed class NodeLoop
         }
     }
 
-    /// <summary>Ends the leadership and fails all pending requests.</summary>
     public async Task CloseAsync(string reason)
     {
         _leadership.End();
@@ -129,7 +128,7 @@ internal sealed class NodeLoop
             _proposals.FailAll(ProposalFailure.NoLeader, reason);
             _reads.FailAll(ProposalFailure.NoLeader, reason);
         }
-        _proposals.SendParked(_core, _now);
+        _proposals.SendParked(_core, _now); // those that wait to be sent again, as after a leader change
         _reads.Request(_core, _now);
     }
 

@@ -9,7 +9,6 @@ namespace Orchestrator.Contracts;
 /// </summary>
 public sealed record DeploymentDto
 {
-    /// <summary>The size limit of the JSON document.</summary>
     public const int MaxBytes = 24 * 1024 * 1024;
 
     public IReadOnlyList<DeploymentRequestDto>? Requests { get; set; }

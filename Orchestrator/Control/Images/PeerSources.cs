@@ -11,17 +11,16 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 {
     public static PeerSources For(StateSnapshot state, Node target, Service service, string image, DateTimeOffset now)
     {
-        if (!state.TasksOn(target.Id).Values.Any(task => Uses(task) && !task.Status.State.IsTerminal())
-            && !IsVolumeMovingTo(state, target, service, now))
+        var hasTask = state.TasksOn(target.Id).Values.Any(task => Uses(task) && !task.Status.State.IsTerminal());
+        if (!hasTask && !IsVolumeMovingTo(state, target, service, now))
             return new([], "no task of this node needs a copy");
-        // A node keeps the image after its task has ended, as in a drain.
-        var sources = state.TasksOf(service.Id).Values
-            .Where(FormerNodes.HasHadImage)
-            .Where(task => task.NodeId is not null && Uses(task))
-            .Select(task => task.NodeId!.Value)
-            .Union(state.RevisionsOf(service.Id).Where(revision => revision.Spec.Template.AllImages().Contains(image))
-                .SelectMany(revision => revision.FormerNodes))
-            .Where(id => id != target.Id)
+        // A node keeps the image after its task has ended. Revisions remember the nodes of deleted tasks.
+        var ofTasks = state.TasksOf(service.Id).Values.Where(FormerNodes.HasHadImage)
+            .Where(task => task.NodeId is not null && Uses(task)).Select(task => task.NodeId!.Value);
+        var ofRevisions = state.RevisionsOf(service.Id)
+            .Where(revision => revision.Spec.Template.AllImages().Contains(image))
+            .SelectMany(revision => revision.FormerNodes);
+        var sources = ofTasks.Union(ofRevisions).Where(id => id != target.Id)
             .Select(id => state.Node(id)).OfType<Node>()
             .Where(node => node.IsReady && ImageCatalog.PeerSkipReason(node) is null
                 && node.Description.Platform == target.Description.Platform)

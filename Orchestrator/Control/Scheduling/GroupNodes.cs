@@ -32,7 +32,7 @@ internal sealed class GroupNodes
     private readonly long _group;
     private readonly List<Candidate> _known = [];
 
-    /// <summary>Per node, the number of other services of the same database cluster; null if there are none.</summary>
+    /// <summary>Per node, the other services of the same database cluster, to spread its members; or null.</summary>
     private readonly Dictionary<Candidate, int>? _peers;
 
     public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation colocation, RunNetworks networks)
@@ -114,12 +114,12 @@ internal sealed class GroupNodes
         LastGrant = Grants.Choose(this, candidate.Node, candidate.Usage, candidate.FailuresIn(_group),
             _dependencies.Choose(candidate));
         Occupy(candidate, LastGrant);
-        var unmet = _affinities.DefaultUnmetSoftCount;
+        var unmetBefore = _affinities.DefaultUnmetSoftCount;
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
             Track(_table[node]);
         // A soft affinity that all nodes met until now lowers the rank of every node without a match.
-        return unmet != _affinities.DefaultUnmetSoftCount ? _known : Candidates(changed);
+        return unmetBefore != _affinities.DefaultUnmetSoftCount ? _known : Candidates(changed);
     }
 
     /// <summary>Reserves capacity for one of the group's tasks on a node where other tasks are stopping.</summary>
@@ -158,32 +158,29 @@ internal sealed class GroupNodes
     /// <summary>Call only for a node with an unmet dependency.</summary>
     public Sources UnmetDependency(Candidate candidate) => _dependencies.FirstUnmet(candidate)!;
 
-    public GroupRank RankOf(Candidate candidate) =>
-        RankOf(candidate, NodeRank.Of(Request, candidate),
-            _affinities.UnmetSoftCount(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0));
+    /// <summary>Lower is better. Dependencies that have their even share of tasks count as an unmet rule.</summary>
+    public GroupRank RankOf(Candidate candidate)
+    {
+        var (rank, failures) = (NodeRank.Of(Request, candidate), candidate.FailuresIn(_group));
+        var unmet = rank.Unmet + _affinities.UnmetSoftCount(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0);
+        // The usage strategy also spreads tasks evenly over the tasks whose network or volumes they share.
+        var usesLoad = Request.Demand is not null; // set only by the usage strategy
+        var spreads = usesLoad ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
+        var tasks = spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0;
+        var penalty = usesLoad && !spreads ? ReplicasPenalty(candidate) : 0;
+        return new GroupRank(
+            Failures: failures >= FailureThreshold ? failures : 0,
+            Unmet: unmet,
+            TasksOfService: tasks + (_peers?.GetValueOrDefault(candidate) ?? 0),
+            PoolRank: rank with { Unmet = 0, Share = rank.Share + penalty });
+    }
 
     /// <param name="rank">the node's rank in the pool</param>
     public GroupRank RankOfUnknown(NodeRank rank) =>
         new(0, rank.Unmet + _affinities.DefaultUnmetSoftCount, 0, rank with { Unmet = 0 });
 
-    private GroupRank RankOf(Candidate candidate, NodeRank rank, int unmet)
-    {
-        var failures = candidate.FailuresIn(_group);
-        // The usage strategy also spreads tasks evenly over the tasks whose network or volumes they share.
-        var usesLoad = Request.Demand is not null; // set only by the usage strategy
-        var spreads = usesLoad ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
-        if (usesLoad && !spreads)
-            rank = rank with
-            {
-                Share = rank.Share + (AllReplicasPenalty * StayingOn(candidate) / Math.Max(1, Request.Replicas - 1)),
-            };
-        return new GroupRank(
-            failures >= FailureThreshold ? failures : 0,
-            rank.Unmet + unmet,
-            (spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0)
-                + (_peers?.GetValueOrDefault(candidate) ?? 0),
-            rank with { Unmet = 0 });
-    }
+    private long ReplicasPenalty(Candidate candidate) =>
+        AllReplicasPenalty * StayingOn(candidate) / Math.Max(1, Request.Replicas - 1);
 
     private void AddToAffinities(Candidate candidate)
     {

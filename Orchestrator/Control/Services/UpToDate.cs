@@ -31,13 +31,15 @@ public sealed class UpToDate(StateSnapshot state, Service service)
     private bool IsEquivalent(ServiceTask task)
     {
         if (!_isEquivalent.TryGetValue(task.Revision, out var isEquivalent))
-            _isEquivalent.Add(task.Revision,
-                isEquivalent = state.Revision(service.Id, service.TemplateRevision) is { } newest
-                && TemplateIdentity.AreEquivalent(state.SpecOf(task), newest.Spec)
-                && Attachments(state.SpecOf(task)).SequenceEqual(Attachments(newest.Spec))
-                && (state.Format >= Formats.DataSafety || HaveSameAliasesAndPorts(state.SpecOf(task), newest.Spec)));
+            _isEquivalent[task.Revision] = isEquivalent =
+                state.Revision(service.Id, service.TemplateRevision) is { } newest
+                && RunIdentically(state.SpecOf(task), newest.Spec);
         return isEquivalent;
     }
+
+    private bool RunIdentically(ServiceSpec old, ServiceSpec newest) =>
+        TemplateIdentity.AreEquivalent(old, newest) && Attachments(old).SequenceEqual(Attachments(newest))
+        && (state.Format >= Formats.DataSafety || HaveSameAliasesAndPorts(old, newest));
 
     /// <summary>Managers before 0.4 compare these too. If they see an outdated task, clients wait forever.</summary>
     private static bool HaveSameAliasesAndPorts(ServiceSpec first, ServiceSpec other) =>
@@ -45,10 +47,7 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         && first.Template.Networks.Zip(other.Template.Networks)
             .All(pair => pair.First.Aliases.SequenceEqual(pair.Second.Aliases));
 
-    /// <summary>
-    /// The settings that are fixed when a container is created: its overlay networks, which may depend on its ports,
-    /// and its aliases on the engine's own networks.
-    /// </summary>
+    /// <summary>Fixed in a container: its overlays, which may depend on ports, and aliases on other networks.</summary>
     private IEnumerable<string> Attachments(ServiceSpec spec) => spec.Template.Networks
         .Where(attachment => state.Network(new NetworkId(attachment.Network))?.Spec.Driver != NetworkSpec.Overlay)
         .SelectMany(attachment => attachment.Aliases.Prepend(attachment.Network))

@@ -26,8 +26,9 @@ public static class DeploymentProgress
         statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, crashLoops))));
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
+        // Within a stage, prefer a status with a reason. A migration of an earlier deployment must end before success.
         var (name, worst) = statuses.MaxBy(item => (item.Status.Stage, item.Status.Reason.Length > 0));
-        if (worst.Stage == RolloutStage.Ready && !revision.IsExternal
+        if (worst.Stage == RolloutStage.Ready && !revision.IsExternal // external: not recorded by a deployment
             && OneShots.EarlierMigration(context.State, revision) is { } migration)
             return new(RolloutStage.Pending, $"waiting for {OneShots.Describe(context.State, migration)}");
         return new(
@@ -35,7 +36,7 @@ public static class DeploymentProgress
             statuses.Min(item => item.Status.WakeAt));
     }
 
-    /// <summary>Replaced, unless rolled back automatically: then failed, once the earlier version runs again.</summary>
+    /// <summary>The service lacks the deployed spec. After an automatic rollback, that is a failure.</summary>
     private static RolloutStatus OfSupersededSpec(Service? service)
     {
         if (service is null || !Revisions.WasRolledBack(service))

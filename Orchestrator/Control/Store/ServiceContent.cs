@@ -81,7 +81,6 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
     }
 }
 
-/// <summary>Builds the contents of all services, with one builder per changed service.</summary>
 /// <param name="changes">an upper bound on the number of changes</param>
 public sealed class ServiceContents(SortedMap<ServiceContent> contents, int changes)
 {

@@ -6,8 +6,8 @@ namespace Orchestrator.Control.Store;
 public static class StoredKinds
 {
     /// <summary>
-    /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
-    /// its state would diverge. Lower formats stay readable.
+    /// The newest log format; each is named after a feature or release. Raise it for every new kind or field: an older
+    /// manager would skip an unknown field, and its state would diverge. Lower formats stay readable.
     /// </summary>
     public const int CurrentFormat = Formats.Version05;
 
@@ -168,7 +168,6 @@ public static class StoredKinds
         Problems,
     ];
 
-    /// <summary>Indexed by table number.</summary>
     public static readonly ImmutableArray<StoredKind> ByTable = [.. All.OrderBy(kind => (int)kind.Table)];
 
     public static IEnumerable<StoredKind> WithEvents => All.Where(kind => kind.Events is { Actions.IsEmpty: false });

@@ -19,10 +19,7 @@ internal static class CanarySplit
     public static bool IsRequested(ServiceSpec spec) =>
         CanaryOptions.Traffic.IsSet(spec) || CanaryOptions.HasAnalysis(spec);
 
-    /// <summary>
-    /// From the start of an update to its promotion, rollback or completion. An update that is paused by a failure
-    /// stays in the stage, so its canaries get no more requests than before.
-    /// </summary>
+    /// <summary>Until promotion, rollback or completion. A failure's pause counts, to keep traffic limited.</summary>
     public static bool IsCanaryStage(Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, Canary: > 0, From: { } from }
         && from != service.TemplateRevision;

@@ -16,6 +16,7 @@ public static class VolumeAdoption
             from task in state.Tasks.Values
             where VolumeMounts.HasRun(task) && state.Service(task.ServiceId) is not null
             from mount in VolumeMounts.Of(state, task)
+            // Tasks that should still run come first, then the newest, because the first task of a slot decides.
             orderby task.Desired <= TaskState.Complete descending, task.Meta.CreatedAt descending
             select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)
@@ -28,11 +29,11 @@ public static class VolumeAdoption
             if (copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
                 draft.Put(draft.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
         }
-        return draft.Changes.Concat(
-            PlacementRecords.AfterStatuses(state, state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt), now));
+        var newestFirst = state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt);
+        return draft.Changes.Concat(PlacementRecords.AfterStatuses(state, newestFirst, now));
     }
 
-    /// <summary>Records the copy on the task's node, unless the task's slot has one already.</summary>
+    /// <summary>Records the copy on the task's node, unless its slot (replica number) has one already.</summary>
     internal static void Adopt(StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount)
     {
         var slot = VolumeMounts.SlotOf(state, task);

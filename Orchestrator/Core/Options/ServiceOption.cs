@@ -19,7 +19,6 @@ public abstract class ServiceOption(string label)
     /// <summary>Shown in help and in the manual, which both add the default.</summary>
     public required string Help { get; init; }
 
-    /// <summary>The option's name in error messages.</summary>
     public string DisplayName => $"label {label} ({Flag})";
 
     /// <summary>The label is part of the task template. Changing this for a released option replaces tasks.</summary>

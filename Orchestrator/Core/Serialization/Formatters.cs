@@ -104,10 +104,7 @@ public readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T :
         T.From(default(TextFormatter).Deserialize(ref reader, options));
 }
 
-/// <summary>
-/// A MessagePack timestamp with 100 ns precision, read back as UTC. The built-in formatter would also write the
-/// offset, and its reader accepts out-of-range nanoseconds.
-/// </summary>
+/// <summary>A UTC timestamp (100 ns). The built-in formatter writes the offset and accepts bad nanoseconds.</summary>
 public readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
 {
     private const int SecondBits = 34;

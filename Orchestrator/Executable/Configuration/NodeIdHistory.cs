@@ -2,10 +2,7 @@ using System.Text;
 
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>
-/// The node ids that this host has had. The file outlives a membership, and so distinguishes a host that joins again
-/// from a reinstalled one with the same name.
-/// </summary>
+/// <summary>This host's node ids, kept after a leave to tell a rejoin from a reinstall with the same name.</summary>
 internal static class NodeIdHistory
 {
     private const int MaxFormerIds = 8;

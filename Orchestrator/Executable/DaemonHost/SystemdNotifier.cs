@@ -5,10 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>
-/// Reports the daemon's state to systemd with <c>sd_notify(3)</c> datagrams. Does nothing if systemd did not start the
-/// daemon. A failed send is only logged, because the daemon's work does not depend on it.
-/// </summary>
+/// <summary>Sends <c>sd_notify(3)</c> datagrams under systemd. A failed send is harmless, and only logged.</summary>
 /// <param name="socketPath"><c>NOTIFY_SOCKET</c>: a path or an abstract <c>@name</c>; null or empty disables it</param>
 /// <param name="watchdogPeriod"><c>WATCHDOG_USEC</c>; zero = no watchdog</param>
 public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdogPeriod, TimeProvider time, ILogger log)
@@ -31,10 +28,7 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
 
     public void Stopping() => Send("STOPPING=1");
 
-    /// <summary>
-    /// Sends a heartbeat every half watchdog period while healthy, so that systemd restarts a daemon that runs but
-    /// no longer works. Returns immediately without a watchdog; otherwise runs until cancelled.
-    /// </summary>
+    /// <summary>With a watchdog, sends heartbeats until cancelled, so that systemd restarts a broken daemon.</summary>
     public async Task RunWatchdogAsync(Func<bool> isHealthy, CancellationToken ct)
     {
         if (!IsSupervised || watchdogPeriod <= TimeSpan.Zero)

@@ -40,7 +40,6 @@ internal sealed class CloneGuard(SessionsContext context)
             $"another host is connected as node {node}, so this host is probably a clone");
     }
 
-    /// <summary>Clears the records of the clones that no longer connect.</summary>
     public async Task ClearExpiredAsync(CancellationToken ct)
     {
         var oldest = context.Sessions.Now - Expiry;

@@ -10,6 +10,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// </summary>
 internal static class ProxyConfigs
 {
+    /// <param name="desired">its view is the cluster's state; its joining tasks were prepared on this node</param>
     /// <param name="before">its services keep their virtual IPs, because open connections stay at the proxy</param>
     internal static ProxyConfig Of(NetworkIntent desired, ProxyConfig? before = null)
     {
@@ -59,17 +60,18 @@ internal static class ProxyConfigs
         var targets = MeshTargets(ServicesOf(desired.View, networks, retained: [])).ToArray();
         if (targets.Length == 0)
             return true;
-
+        var task = desired.View.Tasks.GetValueOrDefault(id.Value);
         // Only a local task of the view must be registered as a caller; an attached container never is.
-        return targets.All(mesh.Targets.Contains)
-            && (desired.View.Tasks.GetValueOrDefault(id.Value) is not { } task || !IsCaller(task, desired.View)
-                || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address))));
+        var isCallerReady = task is null || !IsCaller(task, desired.View)
+            || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address)));
+        return isCallerReady && targets.All(mesh.Targets.Contains);
     }
 
     /// <summary>Also trusts the SNAT address from which the host forwards trusted proxies' connections.</summary>
     private static ProxySettings WithTrustedSources(ProxySettings settings) => settings with
     {
-        TrustedProxies = WithSnatAddresses(settings.TrustedProxies), ProxyProtocolPeers = WithSnatAddresses(settings.ProxyProtocolPeers),
+        TrustedProxies = WithSnatAddresses(settings.TrustedProxies),
+        ProxyProtocolPeers = WithSnatAddresses(settings.ProxyProtocolPeers),
     };
 
     private static ImmutableArray<string> WithSnatAddresses(ImmutableArray<string> ranges) => ranges.IsEmpty
@@ -129,6 +131,7 @@ internal static class ProxyConfigs
             .SelectMany(_ => service.Http.MeshPorts, (address, port) => new MeshTarget(address, port))
             .Concat(service.Aliases.Where(a => !a.IsFormer).Select(a => new MeshTarget(a.Address, a.Port))));
 
+    /// <summary>Each overlay with its services that have domains (sites), and the host's link (uplink).</summary>
     private static ImmutableArray<ProxyNetwork> NetworksOf(NetworkIntent desired)
     {
         var sites = desired.View.Services.Values.Where(service => service.Http is { Routes.IsEmpty: false })

@@ -27,7 +27,6 @@ public sealed class ScratchVolumes(string agentDirectory)
 
     public string DirectoryOf(TaskId task) => Path.Combine(_root, task.Value);
 
-    /// <summary>Creates the volumes that are missing.</summary>
     /// <param name="engineMounts">the engine's mount namespace, if it is not the daemon's</param>
     /// <param name="pinsSubpaths">calls <see cref="Pin"/>. Set just before an engine starts the container: an earlier
     /// container may have created or replaced the subpath</param>

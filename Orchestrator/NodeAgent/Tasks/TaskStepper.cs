@@ -29,18 +29,17 @@ public static class TaskStepper
     /// <summary>Time for all nodes to learn that a task takes no new connections. A tenth usually suffices.</summary>
     public static TimeSpan PropagationDelay { get; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>The interval between checks for listening ports or open connections.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The initial interval of listen checks, if requests may be waiting for a scale-up from zero.</summary>
     private static readonly TimeSpan ActivationInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The interval between checks for long requests through a proxy.</summary>
     private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A restart in place or a pod overrides the main container's step. Failed calls back off.</summary>
     public static Step Next(TaskRecord task, InspectResult seen, DateTimeOffset now)
     {
-        var step = Decide(task, seen, now); // for the main container alone; a restart or a pod may override it
+        var step = Decide(task, seen, now);
         if (InPlaceStepper.Decide(task, seen, step, now) is { } inPlace)
             step = inPlace;
         else if (task.IsPod)
@@ -112,7 +111,7 @@ public static class TaskStepper
     {
         if (seen.Container.Pid == 0 || !MayDrain(task, now))
             return null;
-        if (LongRequests.Next(task, seen, now) is { } step)
+        if (LongRequests.Next(task, seen, now) is { } step) // a slow request must not block the service's traffic
             return step;
         var waited = now - (task.DrainingSince ?? now);
         var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainTimeout)
@@ -123,7 +122,7 @@ public static class TaskStepper
         };
         if (task.DrainingSince is null || seen.ProbedAt is not { } probedAt)
             return drain;
-        if (!seen.IsActive)
+        if (!seen.IsActive) // no connection is left
             return null;
         var next = probedAt + (drain.OnlyProxied ? RequestInterval : PollInterval);
         return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
@@ -183,7 +182,6 @@ public static class TaskStepper
         _ => Inspect(task),
     };
 
-    /// <summary>A running container counts as starting until it is healthy, ready and listening.</summary>
     private static Step Run(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
@@ -192,21 +190,25 @@ public static class TaskStepper
         if (running is { Pid: 0, StartedAt: null } && NeedsDetails(task))
             return Inspect(task);
         var portCheck = PortCheck(task, seen, now);
-        if (portCheck is not null && seen.ProbedAt is null) // check once before reporting that the task waits
-            return portCheck;
+        var isFirstCheck = seen.ProbedAt is null; // check once before reporting that the task waits
+        return portCheck is not null && isFirstCheck ? portCheck : ReportOrWait(task, seen, portCheck, now);
+    }
+
+    /// <summary>A running container counts as starting until it is healthy, ready and listening.</summary>
+    private static Step ReportOrWait(
+        TaskRecord task, InspectResult.Seen seen, Step.Probe? portCheck, DateTimeOffset now)
+    {
         var awaitsReadiness = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
-        var state = running.Health == ContainerHealth.Starting || portCheck is not null || awaitsReadiness
-            ? TaskState.Starting
-            : TaskState.Running;
-        var known = task.Status;
+        var isStarting = seen.Container.Health == ContainerHealth.Starting || portCheck is not null || awaitsReadiness;
+        var (state, known) = (isStarting ? TaskState.Starting : TaskState.Running, task.Status);
         if (state < known.CurrentState) // a state never goes back
             return new Step.Wait(null);
         var status = StatusOf(task, seen, state, MessageOf(state, awaitsReadiness, portCheck), portCheck, now);
         if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
             return new Step.Report(status);
-        if (portCheck is null)
+        if (portCheck is null) // wake for the next scan for the HTTP port, or at the end of minReadySeconds
             return TaskMinReady.Limit(task, PortDetector.NextScan(task, seen, now) ?? new Step.Wait(null), now);
-        var next = seen.ProbedAt!.Value + IntervalAfter(task, now - StartOf(task, running));
+        var next = seen.ProbedAt!.Value + IntervalAfter(task, now - StartOf(task, seen.Container));
         return next > now ? new Step.Wait(next) { IsWatching = true } : portCheck;
     }
 
@@ -288,32 +290,40 @@ public static class TaskStepper
     /// <summary>A running task gets connections, so it should listen first. Null if no port is awaited.</summary>
     private static Step.Probe? PortCheck(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
-        var running = seen.Container;
+        var (running, isListening) = (seen.Container, seen.IsActive);
         var age = now - StartOf(task, running);
-        var isListening = seen.IsActive;
-        if (isListening || running.Pid == 0 || running.Health == ContainerHealth.Starting)
+        if (!task.IsStarting || isListening || running.Pid == 0 || age < TimeSpan.Zero)
             return null;
-        if (!task.IsStarting || age < TimeSpan.Zero || (HasReadyProbe(task) && !task.IsReady))
-            return null;
-        // Before a dump is loaded, a passed health check is not enough, and the wait has no limit.
+        if (running.Health == ContainerHealth.Starting || (HasReadyProbe(task) && !task.IsReady))
+            return null; // the user's own checks must pass first
+        // A database that will load a dump passes health checks during its setup, so this wait has no limit.
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return new Step.Probe(running, running.Exposed, now) { OneIsEnough = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
-        // A health check, a readiness probe or the timeout ends the wait, except with a min-ready period.
-        if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenTimeout)
-        {
-            ImmutableArray<uint> required =
-                task.Assignment.MinReady is null ? [] : [.. PortDetector.ExpectedPorts(task, running).Distinct()];
-            return required.IsEmpty ? null : new Step.Probe(running, required, now);
-        }
-        // Otherwise wait for all published ports or, without any, for one that the image exposes.
+        var hasOwnCheck = running.Health != ContainerHealth.None || HasReadyProbe(task);
+        return hasOwnCheck || age >= ListenTimeout
+            ? MinReadyPortCheck(task, running, now)
+            : DefaultPortCheck(task, running, age, now);
+    }
+
+    /// <summary>After a passed check or the timeout, only a task with minReadySeconds waits for its ports.</summary>
+    private static Step.Probe? MinReadyPortCheck(TaskRecord task, ContainerObservation running, DateTimeOffset now)
+    {
+        ImmutableArray<uint> required =
+            task.Assignment.MinReady is null ? [] : [.. PortDetector.ExpectedPorts(task, running).Distinct()];
+        return required.IsEmpty ? null : new Step.Probe(running, required, now);
+    }
+
+    /// <summary>Waits for all published ports or, without any, for one that the image exposes.</summary>
+    private static Step.Probe? DefaultPortCheck(
+        TaskRecord task, ContainerObservation running, TimeSpan age, DateTimeOffset now)
+    {
         var published = PublishedPorts(task, running);
-        var ports = published.IsEmpty ? running.Exposed : published;
-        var isServer = !published.IsEmpty || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
-        return ports.IsEmpty || (!isServer && age >= ExposedTimeout)
-            ? null
-            : new Step.Probe(running, ports, now) { OneIsEnough = published.IsEmpty };
+        if (!published.IsEmpty)
+            return new Step.Probe(running, published, now);
+        var mayWait = age < ExposedTimeout || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
+        return mayWait && !running.Exposed.IsEmpty ? new(running, running.Exposed, now) { OneIsEnough = true } : null;
     }
 
     private static ImmutableArray<uint> PublishedPorts(TaskRecord task, ContainerObservation running) =>

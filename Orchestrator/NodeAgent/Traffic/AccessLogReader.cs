@@ -31,12 +31,8 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
                 var isDeleted = current?.Generation < 0;
                 if (OpenSuccessor(current) is { } successor)
                     files.Insert(0, successor);
-                if (current is not null)
-                {
-                    current.Offset = current.Length < current.Offset ? 0 : current.Offset; // it was truncated
-                    foreach (var entries in current.Read(current.Length, ct).Where(request.Matches).Chunk(BatchSize))
-                        yield return new AccessLogBatch { Entries = [.. entries] };
-                }
+                foreach (var entries in ReadAppended(current, ct).Where(request.Matches).Chunk(BatchSize))
+                    yield return new AccessLogBatch { Entries = [.. entries] };
                 if (files.FirstOrDefault() == current)
                     await Task.Delay(PollInterval, time, ct);
                 else if (isDeleted)
@@ -48,6 +44,13 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
             foreach (var file in files)
                 file.Dispose();
         }
+    }
+
+    private static IEnumerable<AccessLogEntry> ReadAppended(AccessLogFile? file, CancellationToken ct)
+    {
+        if (file is not null && file.Length < file.Offset)
+            file.Offset = 0; // it was truncated
+        return file?.Read(file.Length, ct) ?? [];
     }
 
     private static void CloseOlder(List<AccessLogFile> files)
@@ -82,7 +85,7 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
             parts.Push((file, end));
             if (request.Tail is null)
                 continue;
-            found += file.Read(end, ct).Count(request.Matches);
+            found += file.Read(end, ct).Count(request.Matches); // a first pass, to know how many entries to skip
             file.Offset = 0;
         }
         return parts.SelectMany(part => part.File.Read(part.End, ct)).Where(request.Matches)

@@ -7,10 +7,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>
-/// <c>machine add</c>. It checks and plans all hosts with <see cref="AddPlanner"/> before it changes any. If no cluster
-/// exists, the first host (the founder) creates one.
-/// </summary>
+/// <summary>Checks and plans all hosts before changing any. The founder is the host that creates a cluster.</summary>
 internal sealed class MachineAdd(Invocation run, MachineGroup group)
 {
     private const string NewCluster = "--new-cluster";
@@ -65,12 +62,8 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         var selected = run.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(run, ct);
         await group.ConnectAsync(ct);
         var binaries = await source.LoadAsync(group, ct);
-        var manager = selected is not null ? null : group.All.Take(run.Has(NewCluster) ? 1 : group.All.Count)
-            .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
-        // Only the first host may create a cluster: if it is merely unreachable, another would create a second one.
-        var founder = selected is null && manager is null ? group.All[0] : null;
-        if (founder is not null && !run.Has(NewCluster))
-            RefuseSecondCluster();
+        var manager = selected is null ? FindManager() : null;
+        var founder = selected is null && manager is null ? ChooseFounder() : null;
         var nodes = founder is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
         var planner = new AddPlanner(nodes, binaries, run.IsOn("--manager"), run.Text(Advertise));
         foreach (var machine in group.All)
@@ -80,27 +73,36 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         manager ??= founder;
         var cluster = selected ?? manager!.Api;
         await CheckFirewallsAsync(founder is null ? cluster : null, nodes, planner, ct);
-        var context = manager is null || run.IsOn(NoContext)
-            ? null
-            : new MachineContext(run, manager, run.Text(NewCluster));
-        // An existing cluster is accepted only on a rerun: its context exists, or no second host has joined yet.
-        if (run.Has(NewCluster) && nodes.Count > 1 && context is { Exists: false })
-            throw new CliException(
-                ExitCode.Conflict, $"{manager!.Name} is a manager of an existing cluster; nothing was changed", null,
-                $"Name another host first, or omit {NewCluster} to add the hosts to that cluster.");
+        var context = manager is null || run.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
         if (group.IsDryRun)
             PrintPlans(manager, context);
         else
             await ApplyAsync(cluster, manager, founder, context, ct);
     }
 
-    private void RefuseSecondCluster()
+    private Machine? FindManager() => group.All.Take(run.Has(NewCluster) ? 1 : group.All.Count)
+        .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
+
+    /// <summary>Always the first host: if it is merely unreachable, another would create a second cluster.</summary>
+    private Machine ChooseFounder()
     {
-        if (group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
+        if (!run.Has(NewCluster) && group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
             throw new CliException(
                 ExitCode.Conflict, $"{member.Name} belongs to a cluster, but none of its managers can be used", null,
                 "Select that cluster's context, or name one of its running, unlocked managers. To create a second "
                 + $"cluster, add {NewCluster} NAME.");
+        return group.All[0];
+    }
+
+    private MachineContext ContextFor(Machine manager, int nodeCount)
+    {
+        var context = new MachineContext(run, manager, run.Text(NewCluster));
+        // An existing cluster is accepted only on a rerun: its context exists, or no second host has joined yet.
+        if (run.Has(NewCluster) && nodeCount > 1 && !context.Exists)
+            throw new CliException(
+                ExitCode.Conflict, $"{manager.Name} is a manager of an existing cluster; nothing was changed", null,
+                $"Name another host first, or omit {NewCluster} to add the hosts to that cluster.");
+        return context;
     }
 
     /// <param name="cluster">null if it does not exist yet</param>

@@ -18,7 +18,6 @@ internal static class ServiceHistory
     private static async Task<IReadOnlyList<RevisionDto>> ReadAsync(Invocation run, CancellationToken ct) =>
         await run.Api.ListRevisionsAsync((await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id, ct);
 
-    /// <summary>Newest first; each change has a line of its own.</summary>
     private static void Write(Invocation run, IReadOnlyList<RevisionDto> revisions)
     {
         var table = new TextTable();

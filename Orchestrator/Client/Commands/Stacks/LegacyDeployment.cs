@@ -7,8 +7,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Deploys a stack to managers before version 0.4, which cannot validate a whole deployment (<see cref="RequestPlan"/>)
-/// in a dry run. They preview one service at a time, so a rule across objects is only checked when its request is sent.
+/// Deploys a stack to managers before version 0.4, which cannot validate a whole deployment in a dry run. They preview
+/// one service's planned change (a step) at a time, so a rule across objects is only checked when its request is sent.
 /// </summary>
 internal static class LegacyDeployment
 {

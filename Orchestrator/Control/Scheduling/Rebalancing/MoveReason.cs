@@ -13,7 +13,7 @@ internal static class MoveReason
     /// <summary>The target's reserved part must be this much lower, in millionths: a move costs a restart.</summary>
     private const long MinShareGain = 50_000;
 
-    /// <param name="branches">task counts by the value of each placement preference, such as a zone</param>
+    /// <param name="branches">task counts per topology domain, such as a zone; one level per preference</param>
     /// <param name="source">its usage already excludes the task</param>
     /// <param name="isShared">other tasks move with this one, so the effect on node load is unknown</param>
     /// <param name="byLoad">for the usage strategy, replaces the criteria after the placement preferences</param>

@@ -15,7 +15,7 @@ public sealed record VolumeReference
     /// <summary>The ID that the volume's label must have; empty if the name alone identifies the volume.</summary>
     [Key(2)] public string Id { get; init; } = "";
 
-    /// <inheritdoc cref="Volume.Generation"/>
+    /// <summary>Orders the copies of a name: about when this one last became current or stale, in Unix ms.</summary>
     [Key(3)] public long Generation { get; init; }
 
     public static VolumeReference To(Volume volume) => new()

@@ -25,7 +25,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
             throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");
         run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" }; // this phase only lists snapshots
-        var plan = new StepPlan(state, run);
+        var plan = new StepPlan(state, run); // the restic requests of that phase
         foreach (var call in plan.Calls())
             call.Result = await ListAsync(node.Id, call, ct);
         if (run.Settings.Repository is { IsFolder: true } folder && plan.Listings[0].Result.Snapshots.IsEmpty)
@@ -36,6 +36,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
             throw StorageException.Conflict(
                 $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Sanitize(error)}");
         var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
+        // Siblings are the other volumes of the same tasks, which the caller also restores.
         var restores = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
         return Array.ConvertAll(restores, restore => new RestorePreview(
             restore, history.SnapshotsOf(restore.Source).First(snapshot => snapshot.Id == restore.Snapshot).Time));

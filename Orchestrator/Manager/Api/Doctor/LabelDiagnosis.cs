@@ -5,10 +5,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>
-/// Reports stored labels that have no effect. The response to a cluster update has no field for warnings, and clients
-/// may discard the warnings about a service.
-/// </summary>
+/// <summary>Reports ineffective labels: cluster updates cannot warn, and clients may hide service warnings.</summary>
 internal static class LabelDiagnosis
 {
     private const int MaxFindings = 20;

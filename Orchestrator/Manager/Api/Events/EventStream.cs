@@ -5,13 +5,9 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Api.Events;
 
-/// <summary>Streams cluster events in their API form.</summary>
 internal static class EventStream
 {
-    /// <summary>
-    /// Yields the events after the cursor, then follows new ones. If some are no longer retained, a gap event gives
-    /// the time from which the history is complete.
-    /// </summary>
+    /// <summary>Follows events from the cursor. If some were dropped, a gap event says up to which time.</summary>
     public static async IAsyncEnumerable<IReadOnlyList<EventDto>> FollowAsync(
         ManagerContext manager, EventCursor cursor, [EnumeratorCancellation] CancellationToken ct)
     {

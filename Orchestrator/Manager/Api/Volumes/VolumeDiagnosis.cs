@@ -56,7 +56,7 @@ internal static class VolumeDiagnosis
         var host = node.Description.Hostname;
         foreach (var found in node.Description.Volumes?.Volumes ?? [])
             if (found.IsLocal && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
-                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current]
+                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current] // all tasks use one other copy
                 && !state.Volumes.StartingWith($"{current.Name}/").Any(row => row.Value.Id == found.Id))
                 yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(current)}",
                     $"tasks use Docker volume {current.EngineName} on node {current.Hostname}, which may be older "

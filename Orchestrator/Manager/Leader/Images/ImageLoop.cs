@@ -54,7 +54,7 @@ internal sealed partial class ImageLoop(
     private async Task<NextStep> StepAsync(Dictionary<Job, Attempt> jobs, CancellationToken ct)
     {
         var state = store.Current;
-        var wanted = JobsOf(state).ToHashSet();
+        var wanted = JobsOf(state);
         foreach (var (job, attempt) in jobs)
         {
             if (attempt.Work.IsCompleted)
@@ -92,14 +92,16 @@ internal sealed partial class ImageLoop(
     private bool IsDue(Job job, Attempt last) =>
         last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.RetryDelay;
 
-    private static IEnumerable<Job> JobsOf(StateSnapshot state) =>
-        ImageCatalog.AwaitedByTasks(state).Select(need => new Job(need.Node, need.Image)) // pushed images that tasks await
-            .Concat(state.Nodes.Values.Where(node => node.IsReady).SelectMany(
-                node => PeerImage.RequestedBy(node.Description), // images that the node cannot pull
-                (node, request) => new Job(node.Id, request.Image, request.Service)))
-            .Concat(ImageCatalog.NeededSpareCopies(state).Concat(ImageCatalog.NeededRestores(state)).Except(ImageCatalog.AwaitedByTasks(state))
-                .Select(need => new Job(need.Node, need.Image) { IsRedundant = true })) // pushed; at most one copy left
-            .Concat(state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, "")));
+    private static HashSet<Job> JobsOf(StateSnapshot state)
+    {
+        var awaited = ImageCatalog.AwaitedByTasks(state).ToList(); // pushed images
+        var failedPulls = state.Nodes.Values.Where(node => node.IsReady).SelectMany(node =>
+            PeerImage.RequestedBy(node.Description).Select(pull => new Job(node.Id, pull.Image, pull.Service)));
+        var spares = ImageCatalog.NeededSpareCopies(state).Concat(ImageCatalog.NeededRestores(state)).Except(awaited)
+            .Select(need => new Job(need.Node, need.Image) { IsRedundant = true }); // pushed; at most one copy left
+        var prunes = state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, ""));
+        return [.. awaited.Select(need => new Job(need.Node, need.Image)), .. failedPulls, .. spares, .. prunes];
+    }
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
     {
@@ -223,7 +225,7 @@ internal sealed partial class ImageLoop(
     }
 
     /// <param name="Image">to copy to the node; empty to prune the node's images</param>
-    /// <param name="Service">set for a <see cref="PeerImage"/></param>
+    /// <param name="Service">set if its image cannot be pulled, and must come from another node that ran it</param>
     private sealed record Job(NodeId Node, string Image, ServiceId? Service = null)
     {
         public bool IsCopy => Image.Length > 0;

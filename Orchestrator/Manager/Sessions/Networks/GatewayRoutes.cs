@@ -23,7 +23,7 @@ internal sealed record GatewayRoutes
     /// <summary>The nodes that receive no routes and no certificates.</summary>
     public ImmutableHashSet<NodeId> Excluded { get; private init; } = [];
 
-    /// <summary>The services that use each host or secret, as <c>"host a.test SERVICE_ID"</c> to the id.</summary>
+    /// <summary>Index of the services that use an input (a host or secret): <c>"host a.test ID"</c> to ID.</summary>
     private SortedMap<string> Dependents { get; init; } = SortedMap<string>.Empty;
 
     /// <summary>The service's key prefixes in <see cref="Dependents"/>: any domain, each host, each secret.</summary>
@@ -51,7 +51,8 @@ internal sealed record GatewayRoutes
     }
 
     /// <returns>this object if nothing has changed</returns>
-    public GatewayRoutes WithServices(StateSnapshot state, SortedMap<ServiceRoutes> before, SortedMap<ServiceRoutes> after)
+    public GatewayRoutes WithServices(
+        StateSnapshot state, SortedMap<ServiceRoutes> before, SortedMap<ServiceRoutes> after)
     {
         var (index, hosts) = (Dependents.ToBuilder(), new HashSet<string>(StringComparer.Ordinal));
         var isIndexSame = true;

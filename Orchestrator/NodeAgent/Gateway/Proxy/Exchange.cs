@@ -116,7 +116,6 @@ internal sealed class Exchange
     public void CloseAfterResponse() =>
         _http.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
 
-    /// <summary>Records the response's status, and adds the route's headers.</summary>
     public void Respond(int status)
     {
         (Status, _responded) = (status, Time.GetTimestamp());

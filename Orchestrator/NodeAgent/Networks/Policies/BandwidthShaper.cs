@@ -32,21 +32,21 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     /// <summary>The last <c>tc</c> command for each device's bucket; null if the kernel's state is unknown.</summary>
     private Dictionary<string, string>? _buckets;
 
-    /// <summary>Some devices of an ended task must stay until its last interface is deleted.</summary>
+    /// <summary>Some devices stay because an ended task's interface still redirects to them.</summary>
     private bool _hasLeftovers;
     private bool _isSupported;
 
     /// <summary>Discards the cached state, because the router may have been recreated.</summary>
     internal void Invalidate() => _buckets = null;
 
-    /// <summary>Creates missing devices, sets changed buckets, redirects interfaces, deletes unused devices.</summary>
     /// <param name="local">the addresses of each task of this node, whether it is limited or not</param>
     /// <exception cref="NetworkException">the limits may not be in force; the next call starts over</exception>
     internal async Task ApplyAsync(
         ImmutableArray<PolicedTask> tasks, IEnumerable<IPAddress[]> local, int mtu, CancellationToken ct)
     {
         var desired = BucketsOf(tasks, mtu);
-        if (!_hasLeftovers && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
+        var isUnchanged = _buckets?.Count == desired.Count && desired.All(_buckets.Contains);
+        if (isUnchanged && !_hasLeftovers)
             return;
         var applied = _buckets ?? [];
         _buckets = null;
@@ -55,12 +55,8 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
 
         var devicesOf = DevicesByAddress(tasks, local);
         var links = await ListAsync(ct);
-        // The interface of an ended task may still redirect to its devices, so those stay for now.
-        var inUse = links.Interfaces.Values.Where(address => !devicesOf.ContainsKey(address))
-            .Select(address => ShapingDevices.Of([address])).ToHashSet();
-        var unwanted = links.Devices.Except(desired.Keys)
-            .ToLookup(device => inUse.Contains(ShapingDevices.OfDevice(device)));
-        var (leftovers, deleted) = (unwanted[true], unwanted[false]);
+        var (leftovers, deleted) = SplitByUse(
+            links.Devices.Except(desired.Keys), links.Interfaces.Values.Except(devicesOf.Keys));
 
         await RunAsync(Ip, desired.Keys.Except(links.Devices).Select(device => $"link add {device} type ifb\n"), ct);
         await RunAsync(ShapingDevices.Tc, desired.Except(applied).Select(bucket => bucket.Value), ct);
@@ -69,22 +65,32 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         // A redirect to a deleted device drops all packets. So redirects are removed before the device, and again
         // afterwards, because the network helper process may have connected another interface in between.
         var changed = desired.Keys.Except(applied.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
-        await RedirectAsync();
+        await RedirectAsync(changed, devicesOf, desired, ct);
         if (deleted.Any())
         {
             await RunAsync(Ip, deleted.Select(device => $"link del {device}\n"), ct);
-            await RedirectAsync();
+            await RedirectAsync(changed, devicesOf, desired, ct);
         }
         (_buckets, _hasLeftovers) = (desired, leftovers.Any());
+    }
 
-        async Task RedirectAsync()
-        {
-            if (changed.Count == 0)
-                return;
-            foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
-                if (devicesOf.TryGetValue(address, out var devices) && changed.Contains(devices))
-                    await RedirectOneAsync(link, devices.Redirect(link, desired.ContainsKey), ct);
-        }
+    private static (IEnumerable<string> InUse, IEnumerable<string> Unused) SplitByUse(
+        IEnumerable<string> devices, IEnumerable<IPAddress> interfacesOfEndedTasks)
+    {
+        var inUse = interfacesOfEndedTasks.Select(address => ShapingDevices.Of([address])).ToHashSet();
+        var byUse = devices.ToLookup(device => inUse.Contains(ShapingDevices.OfDevice(device)));
+        return (byUse[true], byUse[false]);
+    }
+
+    private async Task RedirectAsync(
+        HashSet<ShapingDevices> changed, Dictionary<IPAddress, ShapingDevices> devicesOf,
+        Dictionary<string, string> buckets, CancellationToken ct)
+    {
+        if (changed.Count == 0)
+            return;
+        foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
+            if (devicesOf.TryGetValue(address, out var devices) && changed.Contains(devices))
+                await RedirectOneAsync(link, devices.Redirect(link, buckets.ContainsKey), ct);
     }
 
     private static Dictionary<IPAddress, ShapingDevices> DevicesByAddress(

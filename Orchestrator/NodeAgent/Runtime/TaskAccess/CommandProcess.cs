@@ -85,7 +85,7 @@ internal sealed class CommandProcess(ProcEntry leader)
 
     private static bool IsAlive(ProcEntry process) => ProcFiles.IsAlive(process.Pid, process.StartTicks);
 
-    /// <param name="known">earlier members, whose parents may have exited since</param>
+    /// <param name="known">earlier members of the session or its descendants, whose parents may have exited</param>
     private List<ProcEntry> Members(List<ProcEntry> known)
     {
         var all = ProcFiles.All().Where(process => process.State is not ('Z' or 'X')).ToList();

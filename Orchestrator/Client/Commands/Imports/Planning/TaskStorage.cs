@@ -49,7 +49,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
                 continue;
             if (Uses(name, ".Task.ID") || Uses(name, ".Task.Name"))
                 yield return new(StorageKind.Temporary, name, mount);
-            else if (HostnamePlaceholder().Replace(name, "").Contains("{{", StringComparison.Ordinal))
+            else if (HostnamePlaceholder().Replace(name, "").Contains("{{", StringComparison.Ordinal)) // unexpanded
                 yield return new(StorageKind.Renamed, name, mount);
             else if (!isBind)
                 yield return new(KindOf(name, mount, cluster), name, mount);

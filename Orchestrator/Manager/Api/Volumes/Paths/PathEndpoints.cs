@@ -82,6 +82,7 @@ internal sealed class PathEndpoints(ApiContext context)
         HostPathPinner pinner = null!;
         await manager.CommitAsync(state =>
         {
+            // The node that most likely has the project folder: the client's host, or else this manager.
             var origin = state.Nodes.Values.FirstOrDefault(
                     node => !request.Local && node.IsReady && node.Description.Hostname == request.Hostname)
                 ?? Lookups.Node(state, $"{context.Node.Status.NodeId}");

@@ -31,31 +31,23 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
         var hold = upstream.Service.Http.Hold;
         if (hold is not null && upstream.EndsIdlePeriod(exchange.BeganAt))
-                held.Announce(upstream.Service.Id); // reports that the service needs a task
+            held.Announce(upstream.Service.Id); // reports that the service needs a task
         if (!upstream.TryEnter())
             return LocalReply.Overloaded;
         try
         {
             upstream.Budget.CountRequest();
             var backend = attempt.Begin();
-
-            // In the mesh (no route), a caller that speaks HTTP/2 knows that the tasks do.
-            var isHttp2 = attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(http.Request.Protocol));
-            var reply = LocalReply.NoTask;
+            var (reply, isHttp2) = (LocalReply.NoTask, UsesHttp2(exchange));
             hold ??= upstream.Service.Http.Hold; // the configuration that removed the last task may have added it
             var mayHold = hold is not null;
             while (backend is not null || mayHold)
             {
+                backend ??= await WaitForBackendAsync(exchange, hold!, reply == LocalReply.ConnectFailed);
                 if (backend is null)
-                {
-                    if ((exchange.Hold ??= RequestHold.TryBegin(exchange, upstream, held, hold!)) is not { } waiting)
-                        return LocalReply.TooManyHeld;
-                    backend = await waiting.WaitAsync(attempt.ChooseFirst, reply == LocalReply.ConnectFailed);
-                    if (backend is null)
-                        return waiting.Refusal;
-                }
+                    return exchange.Hold?.Refusal ?? LocalReply.TooManyHeld;
                 attempt.Start(backend);
-                ForwarderError? error = null;
+                ForwarderError? error = null; // stays null if the task was removed meanwhile
                 try
                 {
                     if (backend.Enter() is { } client)
@@ -74,13 +66,10 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 mayHold = hold is not null && MayHoldAfter(attempt, reply);
                 if (!mayHold || attempt.HasAlternative()) // a task that is being waited for must not be ejected
                     RecordOutcome(exchange, backend, reply);
-                // Next is set if the task's failed response was withheld in favor of a retry.
-                if (http.Response.HasStarted || (reply is null && attempt.Next is null))
+                var isFinal = reply is null && attempt.Next is null; // the task's response was not withheld for a retry
+                if (http.Response.HasStarted || isFinal)
                     return EndResponse(exchange, reply);
-                backend = attempt.Next ?? ChooseRetryBackend(attempt, reply!);
-                if (backend is null && mayHold)
-                    exchange.Attempts--; // a failed connection that leads to waiting uses up no retry
-                http.Response.Clear();
+                backend = PrepareRetry(exchange, reply, mayHold);
             }
             return reply;
         }
@@ -89,6 +78,27 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             exchange.Hold?.Release();
             upstream.Leave();
         }
+    }
+
+    /// <summary>In the mesh (no route), a caller that speaks HTTP/2 knows that the tasks do.</summary>
+    private static bool UsesHttp2(Exchange exchange) =>
+        exchange.Attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(exchange.Http.Request.Protocol));
+
+    /// <returns>null if the queue is full, or if the wait has ended without a task</returns>
+    private Task<Backend?> WaitForBackendAsync(Exchange exchange, HoldPolicy policy, bool wasRefused)
+    {
+        exchange.Hold ??= RequestHold.TryBegin(exchange, exchange.Upstream!, held, policy);
+        return exchange.Hold?.WaitAsync(exchange.Attempt.ChooseFirst, wasRefused) ?? Task.FromResult<Backend?>(null);
+    }
+
+    /// <summary>Discards the failed response. Returns the task for the next attempt, or null.</summary>
+    private static Backend? PrepareRetry(Exchange exchange, LocalReply? reply, bool mayHold)
+    {
+        var backend = exchange.Attempt.Next ?? ChooseRetryBackend(exchange.Attempt, reply!);
+        if (backend is null && mayHold)
+            exchange.Attempts--; // a failed connection that leads to waiting uses up no retry
+        exchange.Http.Response.Clear();
+        return backend;
     }
 
     /// <summary>gRPC gets no timeout: a stream may be idle for long, and its client has its own deadline.</summary>
@@ -189,10 +199,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             backend.Breaker.RecordSuccess();
     }
 
-    /// <summary>
-    /// HttpClient repeats a stream that the task has refused or that a GOAWAY has cut off, and YARP then throws because
-    /// the body was consumed.
-    /// </summary>
+    /// <summary>HttpClient resends a stream after a refusal or GOAWAY; YARP then throws on the consumed body.</summary>
     private static bool WasRefused(ForwarderError? error, HttpContext http) =>
         error == ForwarderError.Request && http.GetForwarderErrorFeature()?.Exception?.GetBaseException()
             is InvalidOperationException and not ObjectDisposedException;
