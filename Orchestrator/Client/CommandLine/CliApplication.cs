@@ -12,8 +12,7 @@ public static class CliApplication
 
     /// <summary>Runs in the real process.</summary>
     /// <param name="hostCommands">added by the executable, such as <c>daemon</c>; not enumerated unless needed</param>
-    /// <param name="checkHost">see <see cref="CliContext.CheckHost"/></param>
-    /// <returns>one of <see cref="ExitCode"/>, or the host command's exit code</returns>
+    /// <returns>one of <see cref="ExitCode"/>, or the exit code of a command that the executable added</returns>
     public static async Task<int> RunAsync(
         string[] args, IEnumerable<Command> hostCommands, Func<Task<IReadOnlyList<FindingDto>>> checkHost,
         CancellationToken ct)
@@ -78,6 +77,7 @@ public static class CliApplication
         return InvokeAsync(command, command.Path, normalized, parsing, ct);
     }
 
+    /// <summary>Runs once per selected Docker-style <c>--context</c> (not <see cref="CliContext"/>).</summary>
     private static Task<int> RunInContextsAsync(
         CliCommand command, ParseResult parsed, GlobalOptions options, CliContext context, CancellationToken ct)
     {

@@ -8,8 +8,9 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// Chooses the database replica that runs a backup's dump or restore command. No volume is locked, as another replica
-/// can take over. Each replica has its own volume (a copy). A lineage is an ID of data that changes when the data
-/// starts over: each copy has one, and snapshots get one that all replicas share. Pure; one instance per decision.
+/// can take over. A "copy" is one replica's volume. A "lineage" is like a PostgreSQL system identifier: an ID of data
+/// that changes when the data is wiped. Each copy has one, and snapshots get one that all replicas share.
+/// Pure; one instance per decision.
 /// </summary>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
@@ -33,7 +34,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         .. from copy in Copies
            where state.Node(copy.NodeId) is { IsReady: true }
            from task in VolumeHolds.UsersOf(state, copy)
-           where task is { Run: 0, Status.State: TaskState.Running, Desired: TaskState.Running }
+           where task is { Run: 0, Status.State: TaskState.Running, Desired: TaskState.Running } // Run 0: not a job
                && VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)
            let isPrimary = task.Status.IsPrimary && Primaries.Of(state, task.ServiceId)?.Id == task.Id
            orderby !isPrimary, copy.Meta.CreatedAt
@@ -56,21 +57,10 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     /// <exception cref="StorageException">no replica can run the command</exception>
     public BackupRun Assign()
     {
-        var copy = (run.IsRestore ? RestoreTarget() : Ready.FirstOrDefault() ?? throw NotReady(run.Volume)).Copy;
-        var repository = run.Settings.Repository;
-        // For a folder, prefer the first replica's node: unlike the primary's, it is found again without earlier runs.
-        var host = repository.IsFolder && _replica.Failed.IsEmpty
-            ? Copies.First(other => state.Node(other.NodeId) is { IsReady: true })
-            : copy;
-        return run with
-        {
-            NodeId = run.NodeId
-                ?? FolderNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) ?? host.NodeId,
-            Replica = _replica with
-            {
-                Volume = copy.DisplayName, Copies = [.. Copies.Take(MaxRecordedCopies).Select(other => other.Lineage)],
-            },
-        };
+        var chosen = run.IsRestore ? RestoreTarget() : Ready.FirstOrDefault() ?? throw NotReady(run.Volume);
+        var lineages = Copies.Take(MaxRecordedCopies).Select(copy => copy.Lineage);
+        var selection = _replica with { Volume = chosen.Copy.DisplayName, Copies = [.. lineages] };
+        return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
     }
 
     /// <exception cref="StorageException">the chosen replica can no longer run the command</exception>
@@ -81,7 +71,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return run.IsRestore || Ready.Any(IsChosen) ? Copy! : throw NotReady(_replica.Volume);
     }
 
-    /// <summary>Retries a failed dump on another replica, or else accepts emptied data as a new lineage.</summary>
+    /// <summary>Retries a failed dump on another replica. Failing that, backs up wiped data as a new lineage.</summary>
     /// <returns>the backup in the phase from which it is retried; null if the step's result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
@@ -89,15 +79,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed)
             return null;
         var retry = (run with { Warning = "" }).WithWarning($"member {_replica.Volume}: {result.Error}");
-        // A small dump of any other replica may only show that this replica has not caught up.
-        var isPrimaryEmptied = result.IsEmptied && Running.Any(replica => IsChosen(replica) && replica.IsPrimary);
-        var hasTriesLeft = _replica.Failed.Length + 1 < MaxTriedReplicas;
-        if (!isPrimaryEmptied && hasTriesLeft && !Ready.All(IsChosen))
-            return retry with
-            {
-                Phase = BackupPhase.Queued, NodeId = null,
-                Replica = _replica with { Failed = _replica.Failed.Add(_replica.Volume) },
-            };
+        var withFailure = _replica with { Failed = _replica.Failed.Add(_replica.Volume) };
+        if (ShouldTryAnotherReplica(result))
+            return retry with { Phase = BackupPhase.Queued, NodeId = null, Replica = withFailure };
         return result.IsEmptied
             ? retry with { Phase = BackupPhase.Preparing, Replica = _replica with { Lineage = run.Id } }
             : null;
@@ -113,23 +97,42 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     private bool IsChosen(Candidate candidate) => candidate.Copy.DisplayName == _replica.Volume;
 
+    private NodeId ResticNodeFor(Volume chosen)
+    {
+        var repository = run.Settings.Repository;
+        if (FolderNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) is { } previous)
+            return previous;
+        // For a folder, prefer the first replica's node: unlike the primary's, it is found again without earlier runs.
+        return repository.IsFolder && _replica.Failed.IsEmpty
+            ? Copies.First(copy => state.Node(copy.NodeId) is { IsReady: true }).NodeId
+            : chosen.NodeId;
+    }
+
+    /// <summary>Only the primary's dump proves a wipe: another replica may just not have caught up.</summary>
+    private bool ShouldTryAnotherReplica(ResticResult result)
+    {
+        var isPrimaryWiped = result.IsEmptied && Running.Any(replica => IsChosen(replica) && replica.IsPrimary);
+        var hasTriesLeft = _replica.Failed.Length + 1 < MaxTriedReplicas;
+        return !isPrimaryWiped && hasTriesLeft && Ready.Any(replica => !IsChosen(replica));
+    }
+
     private string? ContinuedLineage(SnapshotHistory history)
     {
         var last = new BackupCatalog(state).Runs[run.Subject]
             .Where(past => past is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
             .MaxBy(past => past.PhaseStartedAt);
-        if (last is { Replica: { } earlier })
-        {
-            var lineage = last.IsRestore ? last.Lineage : earlier.Lineage;
-            return Running.Any(replica => earlier.Copies.Contains(replica.Copy.Lineage)) ? lineage : null;
-        }
-        // No earlier run recorded its replicas: continue the newest snapshot's lineage if a running replica is as old.
-        return history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
-            && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time)
-                ? SnapshotNames.LineageOf(newest)
-                : null;
+        if (last is not { Replica: { } earlier })
+            return LineageOfNewestSnapshot(history);
+        var lineage = last.IsRestore ? last.Lineage : earlier.Lineage;
+        return Running.Any(replica => earlier.Copies.Contains(replica.Copy.Lineage)) ? lineage : null;
     }
 
+    /// <summary>Without a record of earlier replicas, a running one that predates the snapshot continues it.</summary>
+    private string? LineageOfNewestSnapshot(SnapshotHistory history) =>
+        history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
+        && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time) ? SnapshotNames.LineageOf(newest) : null;
+
+    /// <summary>The primary, if a role probe identifies one. Otherwise the user's choice, or any ready one.</summary>
     private Candidate RestoreTarget()
     {
         var serviceWithProbe = Running.Select(replica => state.Service(replica.Task.ServiceId)).OfType<Service>()

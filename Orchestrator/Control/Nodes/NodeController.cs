@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Nodes;
 /// <summary>Evicts tasks that a node may no longer run, whenever the node changes.</summary>
 public sealed class NodeController : IController
 {
-    /// <summary>Neither a replica that becomes ready nor the end of a restore triggers this controller.</summary>
+    /// <summary>A blocked eviction polls: no trigger fires when a replica becomes ready or a restore ends.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     public string Name => "nodes";
@@ -46,7 +46,7 @@ public sealed class NodeController : IController
     {
         if (context.State.Node(new NodeId(key)) is not { } node)
             return new ControllerDecision([], null);
-        var gate = new AvailabilityGate(context.State, context.Now); // enforces disruption budgets
+        var gate = new AvailabilityGate(context.State, context.Now); // like PodDisruptionBudgets
         var unfit = UnfitTasks.Find(context.State, node);
         var evictions = new List<Change>();
         foreach (var (task, cause, reason) in unfit)
@@ -61,9 +61,7 @@ public sealed class NodeController : IController
         return new ControllerDecision([.. parts], evictions.Count < unfit.Length ? context.Now + RetryInterval : null);
     }
 
-    /// <summary>
-    /// Marks a drained node's tasks to move within their services' limits. Cancels pending moves when the drain ends.
-    /// </summary>
+    /// <summary>Marks a drained node's tasks to move within their disruption budgets, and unmarks the others.</summary>
     private static IEnumerable<Change> DrainChanges(ReconcileContext context, Node node)
     {
         if (context.State.Format < Formats.Lifecycle)
@@ -75,11 +73,13 @@ public sealed class NodeController : IController
         if (node.Spec.Availability != Availability.Drain)
             return kept;
         var reason = $"node {node.Description.Hostname} is drained";
-        // A global task (pinned to its node) needs the mark only for the deadline that overrides its disruption budget.
-        return tasks.Where(task => task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
-                && (task.PinnedNode is null || NodeFitness.IsProtected(context.State, task))
-                && NodeFitness.IsDrained(context.State, task))
+        return tasks.Where(task => NeedsDrainMark(context.State, task))
             .Select(task => Change.Update(StopPermit.RequestMove(task, isDrain: true, reason, context.Now)))
             .Concat(kept);
     }
+
+    /// <summary>A global (pinned) task needs the mark only for the deadline that overrides its budget.</summary>
+    private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
+        task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
+        && (task.PinnedNode is null || NodeFitness.IsProtected(state, task)) && NodeFitness.IsDrained(state, task);
 }

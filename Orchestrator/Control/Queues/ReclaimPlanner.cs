@@ -6,17 +6,19 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Chooses the tasks to preempt so that a pending task (the claimant) gets its queue's share.</summary>
+/// <summary>Chooses the tasks to preempt so that a pending task (the claimant) gets its fair share.</summary>
 /// <remarks>
-/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is its share of the cluster divided by
-/// its weight. A queue that loses tasks (a donor) must keep its guaranteed amount and a minimum level (the floor) in
-/// some resource that each victim reserves. The victim's replacement then exceeds both, so it cannot preempt in return.
+/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is Kueue's weighted share: its share of
+/// the cluster divided by its weight. A queue that loses tasks (a donor) must keep its guaranteed amount and a minimum
+/// level in some resource that each victim reserves. The victim's replacement then exceeds both, so it cannot preempt
+/// in return.
 /// </remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
     /// <summary>The search ends when it has found this many nodes to choose from.</summary>
     private const int MaxPlans = 16;
 
+    /// <summary>The level that donors must keep: a fair share, and no less than the claimant's queue gets.</summary>
     /// <returns>0 for a task within its guarantee; null if it may not reclaim, or no queue has a surplus</returns>
     public double? FloorFor(Claimant claimant)
     {
@@ -73,8 +75,8 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             TasksOf(units).Aggregate(initial, (usage, victim) => victim.SubtractFrom(usage));
     }
 
-    /// <summary>The unit that is preempted together: the task and those that use its network or volumes.</summary>
-    /// <returns>null if one of them must stay, or the task is already stopping or itself uses another's</returns>
+    /// <summary>The tasks that are preempted together: the target and those that use its network or volumes.</summary>
+    /// <returns>null if one of them must stay, or the target is stopping or uses another task's</returns>
     private Occupant[]? UnitOf(Occupant target, ImmutableArray<Occupant> occupants)
     {
         if (target.IsStopping || target.Task.Eviction is not null || target.Task.Grant is { Shared.IsEmpty: false })
@@ -90,7 +92,6 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     private bool IsPinnedToNode(Occupant occupant) =>
         occupant.Task.PinnedNode is not null || LocalData.Has(state, occupant.Task);
 
-    /// <summary>The unit frees a resource that the claimant still lacks.</summary>
     private static bool FreesNeeded(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)
     {
         var request = claimant.Group.Request;
@@ -108,7 +109,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         });
     }
 
-    /// <summary>Whether the last unit's queue can spare all of its units. Other queues are unaffected.</summary>
+    /// <summary>Whether the queue of the last set can spare all of its victims. Other queues are unaffected.</summary>
     private bool CanSpare(Occupant[][] units, double floor)
     {
         var queue = QueueOf(units[^1][0]);
@@ -119,7 +120,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             .Any(item => queue.CanSpare(item.Resource, lost[item.Resource], floor)));
     }
 
-    /// <summary>A task that uses the network or volumes of two others is in both units.</summary>
+    /// <summary>A task that uses the network or volumes of two others is in both sets.</summary>
     private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> units) =>
         units.SelectMany(unit => unit).DistinctBy(victim => victim.Task.Id);
 

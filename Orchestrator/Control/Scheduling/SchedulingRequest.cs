@@ -19,6 +19,7 @@ public sealed class SchedulingRequest
     public SchedulingRequest(ServiceId service, ulong revision, ServiceSpec spec, StateSnapshot state)
     {
         (Service, Revision, Spec) = (service, revision, spec);
+        // Some settings change without replacing tasks, so they come from the service instead of the tasks' revision.
         var current = state.Service(service) is { } stored ? state.ScaledSpecOf(stored) : spec;
         _reserved = spec.Template.TotalReservations() ?? NoResources;
         Generic = [.. _reserved.Generic.Where(resource => resource.Count != 0)];
@@ -34,19 +35,12 @@ public sealed class SchedulingRequest
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, assignsPorts: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
-        Needs = OptionRules.RequiredAbilities(spec, current) | AbilitiesFor(spec, state);
         Restrictions = spec.Restrictions | current.Restrictions;
-        Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
-        Needs |= GatewayNeeds.Of(state, current, Networks);
-        Needs |= ServiceNameNeeds.Of(state, Networks);
-        Needs |= PrimaryNameNeeds.Of(state, Networks);
+        Needs = AbilitiesOfSettings(current, state) | AbilitiesFor(spec, state);
         Dependencies = Core.Model.Dependencies.Of(spec);
-        // Changing the strategy replaces no tasks, so their revision may name an earlier one.
         Strategy = StrategyOf(current, state);
         Replicas = (int)Math.Min(int.MaxValue, current.Mode.Concurrency);
-        MissingNetwork = spec.Template.Networks.IsEmpty ? null : spec.Template.Networks.FirstOrDefault(attachment =>
-            !NodeNetworks.Has(attachment.Network)
-                && state.Network(new(attachment.Network))?.IsVisibleIn(spec.Namespace) != true)?.Network;
+        MissingNetwork = spec.Template.Networks.IsEmpty ? null : FindMissingNetwork(spec, state);
     }
 
     public static SchedulingRequest Of(Service service, StateSnapshot state) => new(
@@ -63,7 +57,7 @@ public sealed class SchedulingRequest
 
     public SchedulingStrategy Strategy { get; }
 
-    /// <summary>Only for the usage strategy. <see cref="GroupNodes"/> sets it from the run's snapshot.</summary>
+    /// <summary>A task's expected load; only for the usage strategy. <see cref="GroupNodes"/> sets it.</summary>
     internal TaskDemand? Demand { get; set; }
 
     /// <summary>How many tasks the service runs at once.</summary>
@@ -160,6 +154,15 @@ public sealed class SchedulingRequest
             return ["overlay"];
         return UsesNetworks ? ["own"] : [];
     }
+
+    private static string? FindMissingNetwork(ServiceSpec spec, StateSnapshot state) =>
+        spec.Template.Networks.Select(attachment => attachment.Network)
+            .FirstOrDefault(id => !NodeNetworks.Has(id) && state.Network(new(id))?.IsVisibleIn(spec.Namespace) != true);
+
+    private AgentAbilities AbilitiesOfSettings(ServiceSpec current, StateSnapshot state) =>
+        OptionRules.RequiredAbilities(Spec, current) | SecurityFilters.RequiredAbilities(Spec, Restrictions)
+        | GatewayNeeds.Of(state, current, Networks) | ServiceNameNeeds.Of(state, Networks)
+        | PrimaryNameNeeds.Of(state, Networks);
 
     /// <summary>One line per agent feature that the spec uses. <c>Teams</c> is the support for namespaces.</summary>
     private AgentAbilities AbilitiesFor(ServiceSpec spec, StateSnapshot state) =>

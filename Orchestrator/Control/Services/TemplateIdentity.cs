@@ -26,15 +26,19 @@ public static class TemplateIdentity
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var wanted = Canonical(spec);
-        // A service whose last --domain is removed keeps its tasks, which stay on the ingress network.
-        if (state.Service(service) is { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
-            && state.Revision(service, stored.TemplateRevision) is { } current
-            && GatewayOptions.ChangesNetworks(current.Spec)
-            && Canonical(current.Spec with { Labels = current.Spec.Labels.Remove(GatewayOptions.Domains.Label) })
-                .AsSpan().SequenceEqual(wanted))
-            return current;
-        return state.RevisionsOf(service).FirstOrDefault(
-            revision => Canonical(revision.Spec).AsSpan().SequenceEqual(wanted));
+        return CurrentIfOnlyDomainsRemoved(state, service, wanted)
+            ?? state.RevisionsOf(service).FirstOrDefault(revision => Canonical(revision.Spec).SequenceEqual(wanted));
+    }
+
+    /// <summary>A service that loses its last --domain keeps its tasks, which stay on the ingress network.</summary>
+    private static ServiceRevision? CurrentIfOnlyDomainsRemoved(StateSnapshot state, ServiceId id, byte[] wanted)
+    {
+        if (state.Service(id) is not { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
+            || state.Revision(id, stored.TemplateRevision) is not { Spec: var spec } current
+            || !GatewayOptions.ChangesNetworks(spec))
+            return null;
+        var withoutDomains = spec with { Labels = spec.Labels.Remove(GatewayOptions.Domains.Label) };
+        return Canonical(withoutDomains).AsSpan().SequenceEqual(wanted) ? current : null;
     }
 
     /// <summary>

@@ -80,34 +80,38 @@ public static class CanaryAnalysis
     internal static CanaryVerdict Evaluate(
         StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
     {
-        var (spec, canary) = (service.Spec, evidence.Total.Canary);
-        var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));
+        var (spec, points) = (service.Spec, CanaryOptions.Tolerance.Of(service.Spec));
         var tolerance = Text($"{points:0.###} percentage point{(points == 1 ? "" : "s")}");
-        if (IsWorse(evidence.Total, points))
-            return new(CanaryStep.RollBack, $"its error rate exceeds the old revision's by more than {tolerance}");
-        if (IsWorse(evidence.SinceSuccess, points))
-            return new(CanaryStep.RollBack, Text($"its last {evidence.SinceSuccess.Canary.Failures} requests failed"));
-        if (evidence.Crashed.Count >= MinCrashes)
-            return new(CanaryStep.RollBack, Text($"its tasks crashed {evidence.Crashed.Count} times"));
-
-        var readyAt = ReadyAt(state, service) + CanaryEvidence.WarmUp;
-        var start = readyAt > evidence.Since ? readyAt.Value : evidence.Since;
+        if (RollbackReason(evidence, points, tolerance) is { } failure)
+            return new(CanaryStep.RollBack, failure);
+        var duration = CanaryOptions.Analysis.Of(spec);
         var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
         var hasTime = now - evidence.Since < limit;
-        string? awaited;
-        if (readyAt is null)
-            awaited = "the canary tasks to become ready";
-        else if (hasTime && now < start + duration) // a restart or move resets the period, but must not fail the update
-            awaited = $"the end of the analysis period of {Text(duration)}";
-        else
-            awaited = MissingEvidence(evidence, spec, tolerance);
-        if (awaited is null)
-            return new(CanaryStep.Promote, canary.Attempts == 0
+        if ((AwaitedPeriod() ?? MissingEvidence(evidence, spec, tolerance)) is not { } awaited)
+            return new(CanaryStep.Promote, evidence.Total.Canary.Attempts == 0
                 ? "it received no requests, and none are required"
                 : $"its error rate is at most {tolerance} above the old revision's");
         if (hasTime)
             return new(CanaryStep.Wait, $"waiting for {awaited}");
         return new(StepAfterTimeout(spec), $"the analysis waited {Text(limit)} for {awaited}");
+
+        // A restart or move resets the period, but must not fail the update, so the deadline ends the period too.
+        string? AwaitedPeriod()
+        {
+            if (ReadyAt(state, service) is not { } readyAt)
+                return "the canary tasks to become ready";
+            var start = new[] { readyAt + CanaryEvidence.WarmUp, evidence.Since }.Max();
+            return hasTime && now < start + duration ? $"the end of the analysis period of {Text(duration)}" : null;
+        }
+    }
+
+    private static string? RollbackReason(CanaryEvidence evidence, double points, string tolerance)
+    {
+        if (IsWorse(evidence.Total, points))
+            return $"its error rate exceeds the old revision's by more than {tolerance}";
+        if (IsWorse(evidence.SinceSuccess, points)) // a canary that breaks late would not stand out in the total
+            return Text($"its last {evidence.SinceSuccess.Canary.Failures} requests failed");
+        return evidence.Crashed.Count >= MinCrashes ? Text($"its tasks crashed {evidence.Crashed.Count} times") : null;
     }
 
     /// <returns>what the analysis still waits for; null if the requests so far allow a promotion</returns>

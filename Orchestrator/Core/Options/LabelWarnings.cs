@@ -4,10 +4,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>
-/// Finds <c>swarmnet.*</c> labels that are unknown or set on the wrong object. They are not errors, because stored
-/// specs may have them and must remain editable.
-/// </summary>
+/// <summary>Warns of unknown or misplaced <c>swarmnet.*</c> labels. Errors would make old specs uneditable.</summary>
 public static class LabelWarnings
 {
     // Both bound the time spent on edit distances.

@@ -6,7 +6,8 @@ namespace Orchestrator.Core.Options;
 
 /// <summary>
 /// Declares every <c>swarmnet.*</c> option of services and jobs. Validation, warnings, task replacement, version
-/// checks, flags and the table in the manual derive from these declarations.
+/// checks, flags and the table in the manual derive from these declarations. For rolling upgrades, an option names the
+/// Raft log format that it needs of all managers, and the feature ("ability") that it needs of a node's agent.
 /// </summary>
 public static class ServiceOptions
 {

@@ -5,10 +5,7 @@ namespace Orchestrator.Core.Plugins;
 /// <summary>Compares the values of settings with a manifest. Pure.</summary>
 public static class PluginSettings
 {
-    /// <summary>
-    /// The values with the manifest's defaults. Undeclared values stay, so that a setting of the plugin's next version
-    /// can be set while nodes still have the current one.
-    /// </summary>
+    /// <summary>Adds the defaults. Undeclared values stay, so they can be set ahead of a plugin upgrade.</summary>
     public static ImmutableSortedDictionary<string, string> Effective(
         PluginManifest manifest, IReadOnlyDictionary<string, string> values) => StringMap.Empty
         .SetItems(manifest.Settings.Where(setting => setting.Default is not null)

@@ -10,10 +10,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>
-/// The steps before a node leaves its cluster: leave the Raft group, and stop the node's tasks, which would otherwise
-/// run unmanaged forever.
-/// </summary>
+/// <summary>Before a node leaves its cluster: leaves Raft, and stops the tasks, which would run unmanaged.</summary>
 internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
 {
     private static readonly TimeSpan StopTasksTimeout = TimeSpan.FromSeconds(60);
@@ -104,10 +101,7 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
         }
     }
 
-    /// <summary>
-    /// Leaves the Raft group first, because a dead member would reduce the group's fault tolerance. Gives up after a
-    /// short timeout, so that a forced leave is not blocked.
-    /// </summary>
+    /// <summary>A dead member would cost Raft fault tolerance. Times out, so as not to block a forced leave.</summary>
     public async Task StepDownAsync(ManagerContext manager, ManagerReplica replica, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(StepDownTimeout, context.Time);

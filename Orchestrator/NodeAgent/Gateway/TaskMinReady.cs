@@ -9,6 +9,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// </summary>
 internal static class TaskMinReady
 {
+    /// <param name="status">the newly observed status, which this method may hold back</param>
     /// <param name="isChecked">the task has a health check or a readiness probe</param>
     public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool isChecked, DateTimeOffset now)
     {
@@ -17,15 +18,12 @@ internal static class TaskMinReady
         if (task.Assignment.MinReady is not { Ticks: > 0 } period || status.State != TaskState.Running
             || hasPassedPeriod)
             return status;
-        // During the period, the status timestamp is its start. A failed probe starts it again.
-        var isTiming = previous.MinReady == MinReadyKind.Node || previous is { AwaitsMinReady: true, IsServing: true };
-        var since = isTiming ? previous.Timestamp : now;
-        // If the clock was set back, the time that has passed is unknown.
-        var isOver = now >= since + period || now < since;
-        if (isOver && status.IsServing)
+        var since = IsPeriodRunning(previous) ? previous.Timestamp : now;
+        var wasClockSetBack = now < since; // the elapsed time is then unknown, so the period ends
+        if (status.IsServing && (now >= since + period || wasClockSetBack))
             return status;
-        // AwaitsMinReady means that it was already reported as running, which cannot be undone.
-        if (previous.AwaitsMinReady || (task.Assignment.HasFallback && isChecked))
+        var wasReportedAsRunning = previous.AwaitsMinReady; // which cannot be undone
+        if (wasReportedAsRunning || (task.Assignment.HasFallback && isChecked))
             return status with { Timestamp = since, StoredMinReady = MinReadyKind.WithFallback };
         return status with
         {
@@ -34,7 +32,11 @@ internal static class TaskMinReady
         };
     }
 
-    /// <summary>Shortens a wait to the end of the min-ready period.</summary>
+    /// <summary>If so, the status timestamp is the start of the period. A failed probe restarts the period.</summary>
+    private static bool IsPeriodRunning(TaskStatus status) =>
+        status.MinReady == MinReadyKind.Node || status is { AwaitsMinReady: true, IsServing: true };
+
+    /// <summary>Shortens the agent's wait for a task, so that it wakes up when the min-ready period ends.</summary>
     public static Step Limit(TaskRecord task, Step step, DateTimeOffset now)
     {
         if (task.Status.MinReady == MinReadyKind.None || step is not Step.Wait wait)

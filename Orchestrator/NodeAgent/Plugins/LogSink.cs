@@ -90,7 +90,7 @@ internal sealed class LogSink(
         foreach (var (id, run) in _runs.Where(pair => pair.Value.Work.IsCompleted).ToArray())
         {
             await run.Work;
-            // A finished reader runs again when its container's state changes or, without a task, until it is gone.
+            // A finished reader restarts when its container's state changes, or on every scan once its task is gone.
             var phase = phases.GetValueOrDefault(id);
             if (run.Reader.IsRemoved && phase is null)
             {
@@ -142,6 +142,6 @@ internal sealed class LogSink(
         return batch;
     }
 
-    /// <param name="Phase">the container's state when the work began; a change may mean new log lines</param>
+    /// <param name="Phase">when the work began; a change may mean new log lines</param>
     private sealed record ReaderRun(SinkReader Reader, string? Phase, Task Work);
 }

@@ -12,10 +12,7 @@ public interface IEngineAttachments
     /// <summary>By endpoint: its DNS names, the container's name first. Only containers that have started.</summary>
     Task<Dictionary<string, ImmutableArray<string>>> NamesAsync(IReadOnlySet<string> endpoints, CancellationToken ct);
 
-    /// <summary>
-    /// Starts the containers that the engine failed to restart because the network driver was unavailable. The engine
-    /// makes no second attempt.
-    /// </summary>
+    /// <summary>Starts containers whose restart failed without the network driver: the engine never retries.</summary>
     /// <returns>whether all of them have started</returns>
     Task<bool> RestartFailedAsync(CancellationToken ct);
 }

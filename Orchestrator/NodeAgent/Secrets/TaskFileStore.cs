@@ -11,8 +11,8 @@ namespace Orchestrator.NodeAgent.Secrets;
 /// <summary>
 /// Holds the secrets and configs received from managers, and the files that tasks read. Both are in memory only.
 /// The files survive a daemon restart; the received content does not, and is requested again. Thread-safe.
-/// A "provided" secret gets its value for each task from a plugin, as with Docker's secret drivers. An "upload" is a
-/// secret that holds a packed file or folder from the user's project, which is unpacked and mounted.
+/// A secret with a driver gets its value for each task from a plugin (<see cref="ProvidedSecret"/>), as in Docker. An
+/// "upload" is a secret that holds a packed file or folder from the user's project, which is unpacked and mounted.
 /// </summary>
 /// <param name="root">a tmpfs folder, present only while it has content; empty if the host cannot provide one</param>
 internal sealed class TaskFileStore(string root)
@@ -23,7 +23,6 @@ internal sealed class TaskFileStore(string root)
     private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     private const string StagingSuffix = ".new";
-
     private const string AccountSuffix = ".account";
     private const string ProvidedSuffix = ".provided";
     private const string UploadsSuffix = ".uploads";

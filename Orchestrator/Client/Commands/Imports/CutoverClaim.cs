@@ -4,9 +4,9 @@ using Orchestrator.Client.Commands.Imports.Planning;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Lets one command at a time move a service from Docker Swarm. A command claims the service by storing itself as the
-/// owner in a label (<see cref="CutoverRecord"/>). A newer command takes over, and the older one fails at its next
-/// step, so a killed command leaves no lock behind. Swarm's version check makes each step atomic.
+/// Lets one command at a time move a service from Docker Swarm. A command claims it by storing an owner ID in a label
+/// (<see cref="CutoverRecord"/>): the service version that it planned for. A newer command takes over, and the older
+/// one fails at its next step, so a killed command leaves no lock. Swarm's version check makes each step atomic.
 /// </summary>
 internal static class CutoverClaim
 {

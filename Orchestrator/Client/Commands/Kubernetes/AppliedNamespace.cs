@@ -7,7 +7,7 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// One namespace's share of an <c>apply</c> or <c>delete</c>, validated but not yet sent. Kubernetes objects are
+/// The changes of an <c>apply</c> or <c>delete</c> in one namespace, validated but not yet sent. Kubernetes objects are
 /// translated into services, and also stored as configs. An origin is an object's <c>Kind/name</c>; a claim is a PVC.
 /// </summary>
 internal sealed class AppliedNamespace
@@ -80,11 +80,13 @@ internal sealed class AppliedNamespace
         var configs = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A stored Namespace would keep its namespace from being removed.
         foreach (var obj in applied.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
-            if ((configs[KubeName.Of(obj).Origin] = StoredObject.RequestFor(obj)).Data?.Length
-                >= TaskFileSpecDto.ConfigBytes)
+        {
+            var config = configs[KubeName.Of(obj).Origin] = StoredObject.RequestFor(obj);
+            if (config.Data?.Length >= TaskFileSpecDto.ConfigBytes)
                 throw CliException.Usage(
                     $"{KubeName.Of(obj)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
                     $"at {obj.Location}");
+        }
         return new AppliedNamespace(state)
         {
             Step = await CheckAsync(targets, ns, state, steps, ct), Configs = configs, Removed = steps.Orphaned,
@@ -96,8 +98,7 @@ internal sealed class AppliedNamespace
     public static void RejectSharedVolumes(IReadOnlyList<AppliedNamespace> parts, IEnumerable<Manifest> applied)
     {
         foreach (var volume in applied.Where(obj => parts.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
-            if (parts.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Step.Name).ToList()
-                is [_, _, ..] users)
+            if (parts.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Step.Name).ToList() is [_, _, ..] users)
                 throw new CliException(
                     ExitCode.Conflict,
                     $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "

@@ -3,7 +3,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
-/// <summary>Manages deploy webhooks: secret URLs through which a registry or CI updates a service's image.</summary>
 internal static class DeployWebhookCommand
 {
     private static readonly string[] Shown = ["ID", "Service", "CreatedAt"];

@@ -2,10 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Scale from zero: a proxy on this node needs a task of each of these services. It is queueing requests for them, or
-/// has received the first request after a pause.
-/// </summary>
+/// <summary>Scale from zero: a proxy queues requests for these services, or got the first after a pause.</summary>
 [MessagePackObject]
 public sealed record ActivationRequest : AgentMessage
 {

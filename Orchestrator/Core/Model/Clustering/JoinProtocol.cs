@@ -94,10 +94,7 @@ public sealed record JoinRequest
 
     [Key(3)] public Availability Availability { get; init; }
 
-    /// <summary>
-    /// Random and secret. A host repeats it until it has received a certificate, so that a retry gets the node that an
-    /// earlier request created. Empty from hosts before version 0.3.
-    /// </summary>
+    /// <summary>A random secret, reused until success so that a retry gets the same node. Empty before 0.3.</summary>
     [Key(4)] public string IdempotencyKey { get; init; } = "";
 
     /// <summary>Set by a worker that wants to keep its former node identity. Managers before 0.5 ignore it.</summary>

@@ -15,7 +15,6 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <param name="name">a volume name, or a template for one volume per slot; empty for the cluster state</param>
 internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, string name)
 {
-    /// <summary>In each namespace.</summary>
     private const int MaxPolicies = 1000;
 
     private readonly BackupCatalog _catalog = new(state);
@@ -25,7 +24,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     private BackupPolicy? Stored =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
 
-    /// <summary>The name in its backups: its own, or the name template if only one replica is dumped.</summary>
+    /// <summary>The volume name that backups record: its own, or the template if only one replica is dumped.</summary>
     private string SavedAs => field ??= _catalog.BackupNameOf(_ns, name);
 
     /// <summary>The runs (backups and restores) of the volume, or of a template's volumes. Oldest first.</summary>
@@ -59,34 +58,31 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
         Authorize(settings.Repository);
+        RequireCanStore(old);
+        var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
+        var policy = new BackupPolicy
+        {
+            Volume = name, Namespace = _ns, Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
+            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : CommandAccessOf(dto, settings) },
+            Stack = stack, Schedule = cron, TimeZone = zone,
+            IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack), // older than its stack's declaration
+            ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
+            ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now,
+            Overdue = old?.Overdue ?? [], Checks = old?.Checks ?? [],
+            Passphrase = name.Length > 0 ? "" : Passphrases.ValidateNew(dto.Passphrase ?? old?.Passphrase),
+        };
+        var secrets = settings.Repository.Secrets().Select(secret => state.In(_ns).SecretNamed(secret)!);
+        var secretsUnchanged = secrets.DistinctBy(secret => secret.Id).Select(Change.Require);
+        return [old is null ? Change.Create(policy) : Change.Update(policy), .. secretsUnchanged];
+    }
+
+    private void RequireCanStore(BackupPolicy? old)
+    {
         if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPolicies)
             throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
         if (old is not null && old.Namespace != _ns)
             throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
                 + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
-        var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
-        var policy = new BackupPolicy
-        {
-            Volume = name,
-            Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
-            Namespace = _ns,
-            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : CommandAccessOf(dto, settings) },
-            Stack = stack,
-            IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack),
-            Schedule = cron,
-            TimeZone = zone,
-            ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
-            ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now,
-            Overdue = old?.Overdue ?? [],
-            Checks = old?.Checks ?? [],
-            Passphrase = name.Length > 0 ? "" : Passphrases.ValidateNew(dto.Passphrase ?? old?.Passphrase),
-        };
-        return
-        [
-            old is null ? Change.Create(policy) : Change.Update(policy),
-            .. settings.Repository.Secrets().Select(secret => state.In(_ns).SecretNamed(secret)!)
-                .DistinctBy(secret => secret.Id).Select(Change.Require),
-        ];
     }
 
     /// <summary>Also cancels its backups and deletes its history. The snapshots stay.</summary>
@@ -146,11 +142,14 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     {
         // An unchanged command is authorized too, because the caller decides where its output goes.
         var access = CommandAuthorization.Authorize(manager, state, name);
-        if (dto.Command is not null && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty))
-            return access; // the caller has written every command
+        var setsAllCommands = dto.Command is not null
+            && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty);
+        if (setsAllCommands)
+            return access;
         var storedAccess = Stored!.Settings.CommandAccess;
-        if (dto is { Command: null, RestoreCommand: null or [] } || access.Contains(BackupSettings.AnyAccess))
-            return storedAccess; // the caller has written none, or has no limits
+        var setsNoCommand = dto is { Command: null, RestoreCommand: null or [] };
+        if (setsNoCommand || access.Contains(BackupSettings.AnyAccess))
+            return storedAccess;
         return storedAccess.Contains(BackupSettings.AnyAccess) ? access : [.. storedAccess.Intersect(access)];
     }
 

@@ -14,7 +14,7 @@ internal static class PluginWrites
     private static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(20);
 
-    /// <param name="local">the report of the manager that handles the request</param>
+    /// <param name="local">the plugin's status and manifest on the manager that handles the request</param>
     /// <exception cref="ApiException">the request is invalid, or the plugin could not run with the result</exception>
     public static PluginRecord Apply(PluginRecord old, PluginReport local, PluginUpdateDto request, bool enables)
     {
@@ -58,7 +58,6 @@ internal static class PluginWrites
     public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
         { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
 
-    /// <summary>The extension points that enabling would use.</summary>
     private static ExtensionPoints PointsOf(PluginReport local)
     {
         var points = ManifestOf(local).Points & ~ExtensionPoints.Discovery;
@@ -76,16 +75,12 @@ internal static class PluginWrites
             from node in nodes
             where next.RunsOn(node.Node.Spec.Role)
             let report = node.Of(next.Name)
-            let problem = report switch
-            {
-                { FileError.Length: > 0 } => report.FileError,
-                { Manifest: { } manifest } => PluginSettings.Conflict(manifest, next),
-                _ => report.Error,
-            }
+            let problem = ProblemOf(report, next)
             where problem is not null
-            select (Text: $"{node.Node.Description.Hostname}: {problem}", report.Phase))
-            .ToLookup(found => found.Phase == PluginPhase.Unknown, found => found.Text);
-        var (broken, unknown) = (Summary([.. problems[false]]), Summary([.. problems[true]]));
+            select (Text: $"{node.Node.Description.Hostname}: {problem}", IsKnown: report.Phase != PluginPhase.Unknown))
+            .ToArray();
+        var broken = Summary([.. problems.Where(found => found.IsKnown).Select(found => found.Text)]);
+        var unknown = Summary([.. problems.Where(found => !found.IsKnown).Select(found => found.Text)]);
         if (broken is not null && !force)
             throw ApiException.Conflict(
                 $"plugin {next.Name} cannot run on {broken}. Fix that, or enable the plugin anyway with --force");
@@ -111,6 +106,13 @@ internal static class PluginWrites
             throw ApiException.Conflict($"a cluster can configure up to {PluginDirectory.MaxPlugins} plugins");
         return [Change.Create(next with { Meta = ObjectMeta.New(now) })];
     }
+
+    private static string? ProblemOf(PluginReport report, PluginRecord next) => report switch
+    {
+        { FileError.Length: > 0 } => report.FileError,
+        { Manifest: { } manifest } => PluginSettings.Conflict(manifest, next),
+        _ => report.Error,
+    };
 
     private static string? Summary(string[] nodes) => nodes.Length == 0
         ? null

@@ -29,14 +29,18 @@ internal static class VolumeWarnings
             var path = new PathLocation(state, spec, pin);
             yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
         }
-        var newTasks = old is null || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
+        foreach (var warning in OfAnonymousVolumes(spec, old).Concat(OfNamedVolumes(state, spec, old)))
+            yield return warning;
+    }
+
+    private static IEnumerable<string> OfAnonymousVolumes(ServiceSpec spec, Service? old)
+    {
+        var createsTasks = old is null || old.Spec.Template.ForceUpdate != spec.Template.ForceUpdate
             || !Canonical.Same(old.Spec.Template.Container, spec.Template.Container);
-        foreach (var anonymous in spec.Template.AllMounts().Where(mount => newTasks
+        foreach (var anonymous in spec.Template.AllMounts().Where(mount => createsTasks
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
             yield return $"the volume at {anonymous.Target} of service {spec.Name} has no name, so each task starts "
                 + "with an empty one: name the volume to keep its data across restarts and updates";
-        foreach (var warning in OfNamedVolumes(state, spec, old))
-            yield return warning;
     }
 
     private static IEnumerable<string> OfNamedVolumes(StateSnapshot state, ServiceSpec spec, Service? old)
@@ -53,8 +57,8 @@ internal static class VolumeWarnings
                     + "exclude: its tasks cannot use that data";
             var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
-            var isNewlyShared = isShared && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous));
-            if (isNewlyShared && !ServiceOptions.VolumeFailover.Of(spec))
+            var wasShared = previous is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, previous);
+            if (isShared && !wasShared && !ServiceOptions.VolumeFailover.Of(spec))
                 yield return SharingWarning(state, name, EngineNames.DisplayName(name));
         }
     }
@@ -67,7 +71,7 @@ internal static class VolumeWarnings
     /// <returns>where the volume exists with other driver options than the mount's, as "on node X"; or null</returns>
     private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)
     {
-        var desired = VolumeDrivers.Fingerprint(mount.Volume?.Driver);
+        var desired = VolumeDrivers.Fingerprint(mount.Volume?.Driver); // a hash of the options; 0 without any
         var isChanged = previous is not null && VolumeDrivers.Fingerprint(previous.Volume?.Driver) != desired;
         if (desired == 0 && !isChanged)
             return null; // a mount without options accepts the volume as it is

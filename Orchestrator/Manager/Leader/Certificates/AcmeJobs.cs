@@ -23,7 +23,7 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
 
     public IEnumerable<Task> Running => _jobs.Values.Select(job => job.Task);
 
-    /// <summary>Removes finished jobs. Call it before reading the state, which then has their results.</summary>
+    /// <summary>Call it before reading the state, which then has the results of the removed jobs.</summary>
     public void Collect()
     {
         foreach (var (host, job) in _jobs.Where(job => job.Value.Task.IsCompleted).ToArray())
@@ -54,9 +54,9 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         }
         foreach (var row in plan.RenewalChecks)
             Start(row, MaxJobsForChecks, token => work.CheckRenewalAsync(row, token));
+        // A host that the CA could not reach is rechecked at growing intervals: a tenth of the time since the failure.
         _rechecks = plan.Unreachable.ToDictionary(
-            row => row.Host, row => _rechecks.GetValueOrDefault(row.Host, now + MinRecheck),
-            StringComparer.Ordinal);
+            row => row.Host, row => _rechecks.GetValueOrDefault(row.Host, now + MinRecheck), StringComparer.Ordinal);
         foreach (var row in plan.Unreachable.Where(row => _rechecks[row.Host] <= now))
             if (Start(row, MaxJobsForChecks, token => work.RecheckAsync(row, token)))
                 _rechecks[row.Host] = now.AddTicks(

@@ -20,7 +20,6 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
     private const int MaxBatchSize = 100;
 
     private static readonly TimeSpan MaxBatchTime = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan WriteRetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly HookChannel _channel = new(context);

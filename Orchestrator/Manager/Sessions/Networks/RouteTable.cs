@@ -26,7 +26,7 @@ internal sealed record RouteTable
     /// <summary>The domains that are moving between services, by service id.</summary>
     public SortedMap<DomainHandover> Handovers { get; private init; } = SortedMap<DomainHandover>.Empty;
 
-    /// <summary>The networks of each node's tasks, by node ID.</summary>
+    /// <summary>The networks that each node's tasks are on, by node ID.</summary>
     private SortedMap<ImmutableArray<NetworkId>> Joined { get; init; } = SortedMap<ImmutableArray<NetworkId>>.Empty;
 
     /// <summary>Sent to every node, because standalone containers may join these networks anywhere.</summary>
@@ -53,7 +53,7 @@ internal sealed record RouteTable
         var changes = new RouteChanges(State, state);
         var networks = Update(Routes.Networks, changes.Networks, id => ToRouted(state.Network(new(id))));
         changes.AddServices(Routes.Gateway.AffectedBy(State, state));
-        changes.AddServices(Handovers.Keys);
+        changes.AddServices(Handovers.Keys); // a handover can end without a change to its service
         var handovers = now is null ? Empty.Handovers : DomainHandover.After(this, changes.Services, state, now.Value);
         var services = Update(Routes.Services, changes.Services, id => handovers.TryGetValue(id, out var handover)
             ? ServiceRoutes.During(handover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
@@ -65,11 +65,12 @@ internal sealed record RouteTable
             Networks = networks,
             Services = services,
             ServicesByNetwork = IndexByNetwork(services),
-            Gateway = Routes.Gateway.WithServices(state, Routes.Services, services).WithNodes(State, state, changes.Nodes),
-            Containers = Update(Routes.Containers, changes.Containers, id => ToRouted(
-                state, state.Containers.GetValueOrDefault(id))),
-            Names = Update(Routes.Names, changes.Names, id => ToRouted(
-                state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
+            Gateway = Routes.Gateway.WithServices(state, Routes.Services, services)
+                .WithNodes(State, state, changes.Nodes),
+            Containers = Update(
+                Routes.Containers, changes.Containers, id => ToRouted(state, state.Containers.GetValueOrDefault(id))),
+            Names = Update(
+                Routes.Names, changes.Names, id => ToRouted(state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
         };
         var isSame = routes.AreSameAs(Routes);
         return new RouteTable

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Routing for services from Kubernetes manifests, whose tasks outlive a change of ports. Pure.</summary>
+/// <summary>Routing for Kubernetes workloads: their ports belong to Services, and change without new pods.</summary>
 internal static class WorkloadPorts
 {
     /// <summary>The ports that are forwarded to a task of an older revision; the first entry for a port wins.</summary>

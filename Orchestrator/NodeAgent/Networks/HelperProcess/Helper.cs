@@ -16,7 +16,6 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 public sealed class Helper
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
-
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(8);
 
     private readonly HelperOptions _options;
@@ -78,7 +77,8 @@ public sealed class Helper
                 UntilReplacedAsync(end.Token),
             ];
             if (plugin is not null)
-                loops.Add(new PluginServer(PluginHandlers(connector, dnsTable), _work, _time).RunAsync(plugin, end.Token));
+                loops.Add(
+                    new PluginServer(PluginHandlers(connector, dnsTable), _work, _time).RunAsync(plugin, end.Token));
             // The previous helper is stopped only now that this one listens.
             await HelperLauncher.StopAsync(HelperRecord.Load(_options.RecordFile), _time);
             _self.Save(_options.RecordFile);

@@ -10,6 +10,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>
 /// The desired nftables rules and routes of the router: the node's network namespace that connects its tasks to the
 /// VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. Held as text, to detect changes.
+/// <see cref="RouterRules"/> has the fixed chains that look up these elements, and explains the marks.
 /// </summary>
 /// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
 /// <param name="Elements">the elements of <see cref="RouterRules.Sets"/></param>
@@ -34,26 +35,14 @@ internal sealed record RouterState(
             new(StringComparer.Ordinal));
         foreach (var node in view.Nodes.Values)
             state.AddNode(node, view);
-        var local = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
-        foreach (var network in local.Values)
+        var overlays = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
+        foreach (var network in overlays.Values)
             state.AddNetwork(network);
         foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
             state.AddTaskRoutes(task);
-
         var serving = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
-        foreach (var service in view.Services.Values)
-            state.AddService(service, serving[service.Id], view, local, mesh ?? MeshRedirect.None);
-        foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
-            state.AddPrimary(route);
-        state.AddSynDrops(view);
-        if (!view.Names.IsEmpty) // service names are like Kubernetes Services
-            state.AddServiceNames(view, local, mesh ?? MeshRedirect.None);
-        foreach (var port in ProxyRules.GatewayPorts(view))
-            state.AddGateway(port, view);
-        // Other nodes may still send clients of published ports to a former task: redirect them to a local one.
-        foreach (var former in FormerIngressIps(view).ToLookup(entry => entry.Value, entry => entry.Key))
-            if (view.Services.GetValueOrDefault(former.Key.Value) is { } owner && CanRedirect(owner))
-                state.AddRedirects(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
+        state.AddLoadBalancing(view, serving, overlays, mesh ?? MeshRedirect.None);
+        state.AddStaleAddressRedirects(view, serving);
         foreach (var port in published)
             state.AddHostPort(port);
         foreach (var routeKey in state.Routes.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
@@ -80,6 +69,22 @@ internal sealed record RouterState(
     internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
         addresses.Select(address => Routes.Remove($"route {address}", out var route) ? route.Delete + "\n" : ""));
 
+    /// <summary>Order matters: SYN drops extend the services' chains, and the gateway gets only free ports.</summary>
+    private void AddLoadBalancing(
+        NetworkView view, ILookup<ServiceId, RoutedTask> serving, Dictionary<NetworkId, RoutedNetwork> local,
+        MeshRedirect mesh)
+    {
+        foreach (var service in view.Services.Values)
+            AddService(service, serving[service.Id], view, local, mesh);
+        foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
+            AddVip(route.Address, route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}"));
+        AddSynDrops(view);
+        if (!view.Names.IsEmpty) // service names are like Kubernetes Services
+            AddServiceNames(view, local, mesh);
+        foreach (var port in ProxyRules.GatewayPorts(view))
+            AddGateway(port, view);
+    }
+
     private void AddNode(RoutedNode node, NetworkView view)
     {
         if (Ip(node.Address) is not { } address)
@@ -87,6 +92,7 @@ internal sealed record RouterState(
         Elements.Add(new RuleElement($"inet sn nodes{Family(address)}", $"{address}"));
         if (node.Number == view.Self)
             return;
+        // A frame's source MAC selects the connection mark, which sends the replies back through the same node.
         var (number, mac) = (node.Number, OverlayAddresses.Mac(node.Number));
         Elements.Add(new RuleElement("inet sn node_of", OverlayAddresses.ClientMac(number), $"{number}"));
         Elements.Add(new RuleElement(
@@ -148,22 +154,20 @@ internal sealed record RouterState(
     {
         var targets = Targets(serving, endpoint.Network);
         foreach (var text in new[] { endpoint.Address, endpoint.Address6 })
-            if (Ip(text) is { } address)
-            {
-                var family = Family(address);
-                var chain = VirtualChain(address);
-                var backends = targets.Where(ip => Family(ip) == family).Select(ip => $"{ip}").ToArray();
-                var meshRules = string.Concat((service.Http?.MeshPorts ?? [])
-                    .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
-                    .Select(port => ProxyRules.Mesh(port, IpKeyword(address), mesh.HasSocketMatch)));
-                if (backends.Length == 0)
-                    Chains[chain] = meshRules;
-                else
-                    Chains[chain] = meshRules + Dnat("", IpKeyword(address), service.BySource
-                        ? Balancing.BySource(backends, IpKeyword(address))
-                        : Balancing.RoundRobin(backends, $"{self} {chain}"));
-                Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
-            }
+        {
+            if (Ip(text) is not { } address)
+                continue;
+            var (family, chain) = (Family(address), VirtualChain(address));
+            var backends = targets.Where(ip => Family(ip) == family).Select(ip => $"{ip}").ToArray();
+            var rules = string.Concat((service.Http?.MeshPorts ?? []) // the service mesh takes its ports first
+                .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
+                .Select(port => ProxyRules.Mesh(port, IpKeyword(address), mesh.HasSocketMatch)));
+            if (backends.Length > 0)
+                rules += Dnat("", IpKeyword(address), service.BySource
+                    ? Balancing.BySource(backends, IpKeyword(address))
+                    : Balancing.RoundRobin(backends, $"{self} {chain}"));
+            AddVip(address, rules);
+        }
     }
 
     /// <summary>
@@ -184,11 +188,11 @@ internal sealed record RouterState(
         }
     }
 
-    private void AddPrimary(PrimaryRoute route)
+    private void AddVip(IPAddress address, string rules)
     {
-        var chain = VirtualChain(route.Address);
-        Chains[chain] = route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}");
-        Elements.Add(new RuleElement($"inet sn vip{Family(route.Address)}", $"{route.Address}", $"goto {chain}"));
+        var chain = VirtualChain(address);
+        Chains[chain] = rules;
+        Elements.Add(new RuleElement($"inet sn vip{Family(address)}", $"{address}", $"goto {chain}"));
     }
 
     private static string VirtualChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
@@ -200,9 +204,8 @@ internal sealed record RouterState(
             if (name.Address is { } vip && local.TryGetValue(vip.Network, out var network))
                 foreach (var address in IpsOf(vip).Where(address => Family(address) == 4 || !network.HidesIpv6))
                 {
-                    var chain = VirtualChain(address);
-                    Chains[chain] = NameChain.Of(name, address, backends, mesh, $"{view.Self} {chain}");
-                    Elements.Add(new RuleElement($"inet sn vip{Family(address)}", $"{address}", $"goto {chain}"));
+                    var seed = $"{view.Self} {VirtualChain(address)}";
+                    AddVip(address, NameChain.Of(name, address, backends, mesh, seed));
                 }
     }
 
@@ -234,6 +237,14 @@ internal sealed record RouterState(
         }
         Chains[chain] = string.Join('\n', rules);
         Elements.Add(new RuleElement("inet sn pub", $"{protocol} . {port.Published}", $"goto {chain}"));
+    }
+
+    /// <summary>Other nodes may still send clients to a removed or unready task: redirect to a ready one.</summary>
+    private void AddStaleAddressRedirects(NetworkView view, ILookup<ServiceId, RoutedTask> serving)
+    {
+        foreach (var stale in FormerIngressIps(view).ToLookup(entry => entry.Value, entry => entry.Key))
+            if (view.Services.GetValueOrDefault(stale.Key.Value) is { } owner && CanRedirect(owner))
+                AddRedirects(stale, serving[stale.Key].Where(task => task.Node == view.Self), view.Self);
     }
 
     /// <summary>Addresses of removed or unready local tasks for published ports, each with its last service.</summary>
@@ -291,10 +302,7 @@ internal sealed record RouterState(
         return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);
     }
 
-    /// <summary>
-    /// A packet that is in the chain while a transaction replaces it still runs the old rule, but finds that rule's map
-    /// empty. It would then be refused. Dropping it makes the client retransmit instead.
-    /// </summary>
+    /// <summary>A packet that races a rule update finds an empty map. The drop gives a retry, not a refusal.</summary>
     /// <param name="match">empty, or conditions with a trailing space</param>
     internal static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
 

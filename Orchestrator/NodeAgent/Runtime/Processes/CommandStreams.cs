@@ -4,10 +4,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// The descriptors between an <see cref="AccessHelper"/> and its command: a pseudo-terminal or three pipes. The
-/// helper's ends are closed when it exits.
-/// </summary>
+/// <summary>The terminal or pipes from an <see cref="AccessHelper"/> to its command. Exiting closes its ends.</summary>
 internal sealed class CommandStreams
 {
     private const nuint SetWindowSize = 0x5414;
