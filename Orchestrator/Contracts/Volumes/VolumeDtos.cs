@@ -18,10 +18,8 @@ public sealed record ClusterVolumeDto
     /// <summary>Absent without a backup policy.</summary>
     public BackupStatusDto? Backup { get; set; }
 
-    /// <summary>
-    /// Host names of the nodes that have not connected since a cluster restore, and may have further copies. Absent if
-    /// there are none, and in lists.
-    /// </summary>
+    /// <summary>Host names of nodes that have not connected since a cluster restore, and may have copies.</summary>
+    /// <remarks>Absent if there are none, and in lists.</remarks>
     public IReadOnlyList<string>? UnreportedNodes { get; set; }
 }
 

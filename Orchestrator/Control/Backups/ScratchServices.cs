@@ -5,10 +5,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// The temporary service that loads a database dump into a volume that no service mounts. It clones the service of the
-/// volume that was backed up, but has no network and writes to none of its data. Its ID is the restore run's. Pure.
-/// </summary>
+/// <summary>The temporary service that loads a database dump into a volume that no service mounts. Pure.</summary>
+/// <remarks>A clone of the backed-up service that has no network and writes none of its data. ID: the run's.</remarks>
 internal static class ScratchServices
 {
     /// <returns>null if no task writes to the volume</returns>
@@ -36,11 +34,12 @@ internal static class ScratchServices
             RegistryAuth = state.Service(sourceTask.ServiceId)!.RegistryAuth,
         });
 
+        // The restored volume replaces the original. Other writable data is replaced by an anonymous volume.
         Mount Isolated(Mount mount)
         {
             if (mount.Type == MountType.Volume && sourceMounts.Contains(mount.Source))
                 return mount with { Source = run.Volume };
-            if (mount.ReadOnly || mount.Source.Length == 0 || mount.IsScratch())
+            if (mount.ReadOnly || mount.Source.Length == 0 || mount.IsScratch()) // read-only, anonymous or emptyDir
                 return mount;
             return LooksLikeConfiguration(mount)
                 ? mount with { ReadOnly = true }

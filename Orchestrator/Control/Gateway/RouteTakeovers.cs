@@ -11,6 +11,7 @@ namespace Orchestrator.Control.Gateway;
 /// when the new owner is ready. Until then, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and
 /// the old one still serves it from <see cref="Service.FormerRoutes"/>. Pure.
 /// </summary>
+/// <remarks>A route covers another if it would get that one's requests, by a shorter path or a wildcard host.</remarks>
 public static class RouteTakeovers
 {
     /// <summary>Frees the routes of a service that is to be pruned, so that another service can use them.</summary>
@@ -29,63 +30,74 @@ public static class RouteTakeovers
         StateSnapshot before, StateSnapshot after, string stack, IReadOnlyCollection<string> requested)
     {
         var services = new StackObjects(after, stack).Services.ToList();
+        var stackRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
+        // Compare with what is served now, not with the old specs: an earlier takeover may be unfinished.
         var served = services.Select(service => before.Service(service.Id)).OfType<Service>()
             .ToDictionary(old => old.Id, old => old with { Spec = ServedSpec(before, old) });
-        var servedBy = served.Values.SelectMany(old => NamesOf(old.Spec), (old, name) => (name, old.Id))
-            .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
-        var newRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
+        var servedBy = ServersByRoute(served.Values);
         var pending = services.ToDictionary(service => service.Id, service => GatewayOptions.RoutesOf(service.Spec)
             .Where(route => IsServedByOther(before, after, servedBy, route, service.Id)).ToList());
         var covered = CoveredRoutes(pending.Values.SelectMany(routes => routes), servedBy);
         foreach (var service in services)
         {
             var names = pending[service.Id].Select(GatewayOptions.NameOf).ToImmutableArray();
-            var former = served.TryGetValue(service.Id, out var old) ? FormerOf(old, service) : null;
+            var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
+            var former = served.TryGetValue(service.Id, out var old)
+                ? RoutesToKeep(before, old, service.Spec, stackRoutes, [.. covered[service.Id]], isPruned)
+                : null;
             if (!names.SequenceEqual(service.PendingRoutes) || former is not null || service.FormerRoutes is not null)
                 yield return Change.Update(service with { PendingRoutes = names, FormerRoutes = former });
         }
-
-        // A service keeps serving the routes that move within the stack, or all of them if it is to be pruned.
-        FormerRoutes? FormerOf(Service old, Service service)
-        {
-            var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
-            var routes = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(service.Spec), GatewayOptions.NameOf)
-                .Where(route => isPruned || newRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
-            if (routes.Count == 0 && !covered.Contains(service.Id))
-                return null;
-            // Nodes no longer detect the port of a service whose spec does not need it.
-            var port = TargetPorts.IsNeeded(service.Spec) ? 0 : InferredPortOf(before, old);
-            return new FormerRoutes
-            {
-                Routes = [.. routes.Select(r => r is { Port: 0, RedirectTo: "" } ? r with { Port = port } : r)],
-                Labels = OptionsOf(old.Spec), Covered = [.. covered[service.Id]], IsPruned = isPruned,
-            };
-        }
     }
 
-    /// <summary>By service: the pending routes whose requests it gets through a shorter path or a wildcard.</summary>
+    /// <summary>A service keeps serving the routes that move within the stack, or all if it is to be pruned.</summary>
+    /// <returns>null if it keeps no route and covers no pending one</returns>
+    private static FormerRoutes? RoutesToKeep(StateSnapshot before, Service old, ServiceSpec next,
+        HashSet<string> stackRoutes, ImmutableArray<string> covered, bool isPruned)
+    {
+        var removed = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(next), GatewayOptions.NameOf);
+        var kept = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
+        if (kept.Count == 0 && covered.IsEmpty)
+            return null;
+        // Port 0 is inferred, but nodes no longer detect the port of a service whose new spec does not need it.
+        var port = TargetPorts.IsNeeded(next) ? 0 : InferredPortOf(before, old);
+        return new FormerRoutes
+        {
+            Routes = [.. kept.Select(r => r is { Port: 0, RedirectTo: "" } ? r with { Port = port } : r)],
+            Labels = OptionsOf(old.Spec), Covered = covered, IsPruned = isPruned,
+        };
+    }
+
+    private static ILookup<string, ServiceId> ServersByRoute(IEnumerable<Service> services) => services
+        .SelectMany(service => NamesOf(service.Spec), (service, name) => (name, service.Id))
+        .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
+
+    /// <summary>By service: the names of the pending routes that one of its routes covers.</summary>
     private static ILookup<ServiceId, string> CoveredRoutes(
         IEnumerable<HttpRoute> pending, ILookup<string, ServiceId> servedBy) => (
         from route in pending
-        let wider = MatchingNames(route).FirstOrDefault(servedBy.Contains)
-        where wider is not null && wider != GatewayOptions.NameOf(route)
-        from server in servedBy[wider]
+        let covering = MatchingNames(route).FirstOrDefault(servedBy.Contains)
+        where covering is not null && covering != GatewayOptions.NameOf(route)
+        from server in servedBy[covering]
         select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
 
-    /// <summary>Whether another service gets the route's requests now, even by a shorter path or a wildcard.</summary>
+    /// <summary>Whether another service gets the route's requests now, by the same or a covering route.</summary>
     /// <param name="servers">by route name: the stack's services that serve it before the deployment</param>
     private static bool IsServedByOther(
         StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servers, HttpRoute route, ServiceId owner)
     {
-        var name = MatchingNames(route).FirstOrDefault(other => servers.Contains(other)
-            || RouteIndex.Of(before).OwnerOf(HostOf(other), PathOf(other)) is { PendingRoutes.IsEmpty: true });
-        if (name is null || servers[name].Contains(owner))
+        // The most specific route that is served now, in this stack or elsewhere, gets the requests.
+        var current = MatchingNames(route).FirstOrDefault(
+            name => servers.Contains(name) || OwnerOf(before, name) is { PendingRoutes.IsEmpty: true });
+        if (current is null || servers[current].Contains(owner))
             return false;
-        // The same route is taken over only within the stack. A wider one counts only if it outlasts the deployment.
-        return name == GatewayOptions.NameOf(route)
-            ? servers.Contains(name)
-            : RouteIndex.Of(after).OwnerOf(HostOf(name), PathOf(name)) is not null;
+        // The same route is taken over only within the stack. A covering one counts only if it outlasts the deployment.
+        var isSameRoute = current == GatewayOptions.NameOf(route);
+        return isSameRoute ? servers.Contains(current) : OwnerOf(after, current) is not null;
     }
+
+    private static Service? OwnerOf(StateSnapshot state, string routeName) =>
+        RouteIndex.Of(state).OwnerOf(HostOf(routeName), PathOf(routeName));
 
     /// <summary>The spec without the routes that are pending, and with the former ones that it still serves.</summary>
     public static ServiceSpec ServedSpec(StateSnapshot state, Service service)
@@ -105,7 +117,7 @@ public static class RouteTakeovers
             : WithRoutes(earlier, former);
     }
 
-    /// <summary>Completes the takeovers of the stack's ready services, and clears the routes that have moved.</summary>
+    /// <summary>The stack's next step: clears one service's former routes, or completes its takeover.</summary>
     /// <param name="context">with the view of the stack's namespace</param>
     public static Decision Decide(ReconcileContext context, string stack)
     {
@@ -159,7 +171,7 @@ public static class RouteTakeovers
     private static bool Listens(ServiceRollout rollout) => rollout.Tasks
         .TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
-    /// <summary>Those still pending at their new owner and, for a service without domains, the unowned ones.</summary>
+    /// <summary>Former routes still served: pending at their new owner, or unowned if it has no domains left.</summary>
     private static IEnumerable<HttpRoute> FormerRoutesOf(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Routes ?? []).Where(route =>
             RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is { } owner
@@ -167,24 +179,23 @@ public static class RouteTakeovers
                 : !GatewayOptions.Domains.IsSet(service.Spec));
 
     private static bool CoversPendingRoute(StateSnapshot state, Service service) =>
-        (service.FormerRoutes?.Covered ?? []).Any(name =>
-            RouteIndex.Of(state).OwnerOf(HostOf(name), PathOf(name))?.PendingRoutes.Contains(name) == true);
+        (service.FormerRoutes?.Covered ?? []).Any(name => OwnerOf(state, name)?.PendingRoutes.Contains(name) == true);
 
     /// <summary>Clears the former routes, or restores them if the new owner was removed before it took over.</summary>
     /// <returns>empty while a takeover is pending</returns>
     private static ImmutableArray<Change> EndOfFormerRoutes(ReconcileContext context, Service service)
     {
         var (state, former) = (context.State, service.FormerRoutes!);
-        var isOwned = FormerRoutesOf(state, service)
-            .ToLookup(route => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is not null);
-        if (isOwned[true].Any() || CoversPendingRoute(state, service))
+        var stillServed = FormerRoutesOf(state, service).ToList();
+        var awaitsOwner = stillServed.Exists(route => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is not null);
+        if (awaitsOwner || CoversPendingRoute(state, service))
             return [];
-        var next = service with { FormerRoutes = null };
-        var restored = next with { Spec = ServedSpec(state, service) };
-        var isAbandoned = !former.Routes.IsEmpty && isOwned[false].Count() == former.Routes.Length;
-        return isAbandoned && RouteAdmission.Check(state, restored) is null
+        var cleared = service with { FormerRoutes = null };
+        var restored = cleared with { Spec = ServedSpec(state, service) };
+        var areAllUnowned = !former.Routes.IsEmpty && stillServed.Count == former.Routes.Length;
+        return areAllUnowned && RouteAdmission.Check(state, restored) is null
             ? [.. Revisions.AddNext(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]
-            : [Change.Update(next)];
+            : [Change.Update(cleared)];
     }
 
     private static int InferredPortOf(StateSnapshot state, Service old) => state.TasksOf(old.Id).Values

@@ -4,10 +4,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Images;
 
-/// <summary>
-/// Remembers the nodes that have run a service, so that other nodes can copy its images from them. Scaling to zero
-/// deletes the tasks from which <see cref="PeerSources"/> would otherwise learn this. Pure.
-/// </summary>
+/// <summary>Remembers the nodes that have run a service, so that others can copy its images from them. Pure.</summary>
+/// <remarks>Scaling to zero deletes the tasks from which <see cref="PeerSources"/> would learn this.</remarks>
 internal static class FormerNodes
 {
     private const int MaxNodes = 3;

@@ -69,7 +69,7 @@ public static class Subnets
             (network, problem) = (numbered, null);
             return true;
         }
-        problem = ProblemOfPools(state, desired, out var requested);
+        problem = ProblemOfRequestedSubnets(state, desired, out var requested);
         if (problem is not null)
             return false;
         if ((requested.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec, nodes)) is not { } pool)
@@ -94,7 +94,8 @@ public static class Subnets
         return true;
     }
 
-    private static string? ProblemOfPools(StateSnapshot state, SwarmNetwork desired, out List<SubnetChoice> requested)
+    private static string? ProblemOfRequestedSubnets(
+        StateSnapshot state, SwarmNetwork desired, out List<SubnetChoice> requested)
     {
         requested = [];
         var spec = desired.Spec;
@@ -105,9 +106,9 @@ public static class Subnets
             if (pool.Subnet.Length == 0)
                 return $"invalid {Describe(pool)}: it requires a subnet that contains it (--subnet)";
             var gateway = (UInt128)0;
-            if ((ProblemOfBlock("subnet", pool.Subnet, out var subnet) ?? ProblemOfRange(pool, subnet)
-                ?? ProblemOfGateway(pool, subnet, out gateway) ?? ProblemOfReserved(pool, subnet, gateway))
-                is { } problem)
+            var problem = ProblemOfBlock("subnet", pool.Subnet, out var subnet) ?? ProblemOfRange(pool, subnet)
+                ?? ProblemOfGateway(pool, subnet, out gateway) ?? ProblemOfReserved(pool, subnet, gateway);
+            if (problem is not null)
                 return problem;
             if (subnet.IsIpv6 && !spec.Ipv6)
                 return $"invalid subnet {pool.Subnet}: IPv6 is not enabled on the network (--ipv6)";
@@ -212,7 +213,7 @@ public static class Subnets
             ? new SubnetChoice(subnet, subnet.First + 1)
             : null;
 
-    /// <summary>A unique local subnet (RFC 4193), whose 40-bit global ID is hashed from the cluster's ID.</summary>
+    /// <summary>A unique local /64 (RFC 4193): fd, 40 bits hashed from the cluster's ID, a 16-bit subnet ID.</summary>
     private static SubnetChoice? FreeSubnet6(StateSnapshot state, Cluster cluster, int number)
     {
         AddressBlock[] taken =

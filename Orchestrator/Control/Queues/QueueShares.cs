@@ -3,10 +3,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>
-/// Divides the cluster's capacity among the fair-share queues, one per namespace (dominant resource fairness). For
-/// speed, it reads the store's reservation totals, and individual tasks only on nodes that are down or drained.
-/// </summary>
+/// <summary>Divides the cluster's capacity among queues, one per namespace, by dominant resource fairness.</summary>
+/// <remarks>For speed, it reads reservation totals, and individual tasks only on down or drained nodes.</remarks>
 public sealed class QueueShares
 {
     private static readonly QueueSettings DefaultSettings = new();
@@ -22,7 +20,7 @@ public sealed class QueueShares
             var ns = Namespaces.ToStored(row.Name);
             _queues.Add(ns, new(ns, row.Queue ?? DefaultSettings, Capacity));
         }
-        _queues.TryAdd("", new("", DefaultSettings, Capacity));
+        _queues.TryAdd("", new("", DefaultSettings, Capacity)); // the default namespace
         LoadAllocations(state);
         LoadGuarantees();
         foreach (var spec in waiting)
@@ -36,7 +34,7 @@ public sealed class QueueShares
 
     internal IEnumerable<QueueShare> All => _queues.Values;
 
-    /// <summary>The sum over the active queues.</summary>
+    /// <summary>The total weight of the active queues: those whose tasks hold or wait for resources.</summary>
     public int ActiveWeight { get; }
 
     /// <summary>The <see cref="QueueShare.Level"/> (cluster share per unit of weight) of a fair division.</summary>
@@ -84,14 +82,14 @@ public sealed class QueueShares
                     counted.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
         foreach (var (key, amount) in counted.ToImmutable())
         {
-            var slash = key.IndexOf('/', StringComparison.Ordinal);
+            var slash = key.IndexOf('/', StringComparison.Ordinal); // namespace/resource
             Of(key[..slash]).Load(key[(slash + 1)..], amount.Held, amount.Leaving);
         }
     }
 
     /// <summary>
-    /// Explicit guarantees are granted first. For any other resource, a queue gets the smallest fraction that it is
-    /// guaranteed of any resource, out of the remainder. Guarantees that exceed the capacity shrink in proportion.
+    /// Explicit guarantees are granted first. Other resources are implied: with 50% of the CPUs and 25% of the GPUs, a
+    /// queue is due the smaller share (25%) of memory, out of what is left. Excess guarantees shrink in proportion.
     /// </summary>
     private void LoadGuarantees()
     {

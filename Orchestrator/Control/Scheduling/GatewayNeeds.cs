@@ -4,10 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// Keeps tasks that need the HTTP proxy (gateway) off nodes of version 0.2 or earlier, which have none. Such a node
-/// would not drain a task's requests before stopping it, and its tasks' calls would bypass the service mesh. Pure.
-/// </summary>
+/// <summary>Keeps tasks that need the HTTP proxy (gateway) off nodes that lack it (0.2 or earlier). Pure.</summary>
+/// <remarks>There, a task would stop without draining, and its calls would bypass the service mesh.</remarks>
 internal static class GatewayNeeds
 {
     /// <param name="current">the service's current spec</param>

@@ -1,11 +1,9 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A node's score for all task groups that share a cached ranking (pool). Lower fields are better.</summary>
+/// <summary>A node's score, cached for all tasks with the same requirements. Lower is better, field by field.</summary>
 /// <param name="Unmet">the number of violated soft constraints</param>
-/// <param name="Share">
-/// millionths of CPU and memory reserved after placement, summed over the requested resources; negative for binpack;
-/// for the usage strategy, the node's load after placement
-/// </param>
+/// <param name="Share">millionths of the requested resources (CPU, memory) reserved after placement, summed; negative
+/// for binpack; for the usage strategy, the node's load after placement</param>
 /// <param name="Tasks">negative for binpack</param>
 internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong TieBreaker) : IComparable<NodeRank>
 {
@@ -16,7 +14,7 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
 
     public static NodeRank Of(SchedulingRequest request, Candidate candidate)
     {
-        if (request.Demand is { } demand)
+        if (request.Demand is { } demand) // set only for the usage strategy
             return new(request.UnmetSoftCount(candidate.Node), candidate.Load!.ScoreWith(demand.Size),
                 candidate.Usage.Tasks, candidate.TieBreaker);
         var sign = request.Strategy == SchedulingStrategy.Binpack ? -1 : 1;

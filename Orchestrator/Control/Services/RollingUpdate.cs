@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>
 /// Replaces running tasks that have an outdated template or must move to another node. A slot (replica) briefly has two
 /// tasks: the old one stops only when its successor is prepared (Docker's task state Ready), so a failed image pull
-/// stops no task. The update policy limits the concurrent slots, and the availability gate must admit each stop, like a
-/// PodDisruptionBudget. <see cref="SlotPhase"/> explains each case.
+/// stops no task. The update's parallelism (the allowance) limits the concurrent slots. The availability gate must
+/// admit each stop, like a PodDisruptionBudget. <see cref="SlotPhase"/> explains each case.
 /// </summary>
 internal static class RollingUpdate
 {
@@ -19,7 +19,7 @@ internal static class RollingUpdate
     /// <summary>The wait after an abandoned move, whose obstacle rarely disappears quickly.</summary>
     private static readonly TimeSpan MoveCooldown = TimeSpan.FromMinutes(5);
 
-    /// <summary>The end of a removed service's task triggers no other service's reconciliation.</summary>
+    /// <summary>A removed service's task is polled, because its end triggers no other reconciliation.</summary>
     private static readonly TimeSpan PredecessorPoll = TimeSpan.FromMilliseconds(500);
 
     public static void Apply(TaskPlan plan, UpdateProgress progress)
@@ -31,47 +31,53 @@ internal static class RollingUpdate
         var replacedSlots = new HashSet<TaskSlot>();
         var futureGate = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
-        {
-            switch (slot.Phase)
+            if (slot.Phase is not (SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor))
+                AdvanceReplacement(plan, progress, slot, replacedSlots);
+            else if (!replacedSlots.Contains(slot.Key) && allowance.Covers(slot) && WouldAdmitStop(slot))
             {
-                case SlotPhase.Stranded: // must leave its node, so it stops without waiting for a successor
-                    if (!TryStopStranded(plan, slot))
-                        RemoveUnstarted(plan, slot.Successor);
-                    else if (slot.Successor is null && !replacedSlots.Contains(slot.Key))
-                        CreateSuccessor(slot);
-                    break;
-                case SlotPhase.AwaitsStandbys: // a database's primary is replaced last
-                    RemoveUnstarted(plan, slot.Successor);
-                    break;
-                case SlotPhase.BlocksSuccessor: // holds ports or reservations that the successor needs
-                    StopForSuccessor(plan, progress, slot);
-                    break;
-                case SlotPhase.HandsOver:
-                    HandOver(plan, progress, slot);
-                    break;
-                case SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor:
-                    if (replacedSlots.Contains(slot.Key) || !allowance.Covers(slot) || !WouldAdmitStop(slot))
-                        break;
-                    CreateSuccessor(slot);
-                    allowance = allowance.After(slot, progress);
-                    if (slot.Phase == SlotPhase.Idle) // not running, so stopping it costs no availability
-                        plan.TryStop(slot.Old, slot.Cause);
-                    break;
+                CreateSuccessor(plan, progress, slot, replacedSlots);
+                allowance = allowance.After(slot, progress);
+                if (slot.Phase == SlotPhase.Idle) // not running, so stopping it costs no availability
+                    plan.TryStop(slot.Old, slot.Cause);
             }
-        }
 
         // If the availability gate would keep the old task running, its successor would only be removed again.
         bool WouldAdmitStop(LeavingSlot slot) =>
             !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureGate.Value);
+    }
 
-        void CreateSuccessor(LeavingSlot slot)
+    /// <summary>Handles the phases that the update's parallelism does not limit.</summary>
+    private static void AdvanceReplacement(
+        TaskPlan plan, UpdateProgress progress, LeavingSlot slot, HashSet<TaskSlot> replacedSlots)
+    {
+        switch (slot.Phase)
         {
-            var restartRecord = slot.Cause == StopCause.Update
-                ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
-                : Replacement.MoveRecord(slot.Old, plan.Now);
-            plan.Create(slot.Old.SlotKey, progress.TemplateOfSuccessor(slot.Old), restartRecord);
-            replacedSlots.Add(slot.Key);
+            case SlotPhase.Stranded: // must leave its node, so it stops without waiting for a successor
+                if (!TryStopStranded(plan, slot))
+                    RemoveUnstarted(plan, slot.Successor);
+                else if (slot.Successor is null && !replacedSlots.Contains(slot.Key))
+                    CreateSuccessor(plan, progress, slot, replacedSlots);
+                break;
+            case SlotPhase.AwaitsStandbys: // a database's primary is replaced last
+                RemoveUnstarted(plan, slot.Successor);
+                break;
+            case SlotPhase.BlocksSuccessor: // holds ports or reservations that the successor needs
+                StopForSuccessor(plan, progress, slot);
+                break;
+            case SlotPhase.HandsOver:
+                HandOver(plan, progress, slot);
+                break;
         }
+    }
+
+    private static void CreateSuccessor(
+        TaskPlan plan, UpdateProgress progress, LeavingSlot slot, HashSet<TaskSlot> replacedSlots)
+    {
+        var restartRecord = slot.Cause == StopCause.Update
+            ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
+            : Replacement.MoveRecord(slot.Old, plan.Now);
+        plan.Create(slot.Old.SlotKey, progress.TemplateOfSuccessor(slot.Old), restartRecord);
+        replacedSlots.Add(slot.Key);
     }
 
     /// <summary>Starts prepared tasks once their delay has passed and no other task blocks their slot.</summary>
@@ -79,30 +85,35 @@ internal static class RollingUpdate
     {
         var occupied = plan.Tasks.Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
             .Select(task => task.SlotKey).ToHashSet();
-        WriterGate? writers = null;
+        var writers = new Lazy<WriterGate>(() => new WriterGate(plan.State, plan.Tasks));
         var handovers = new LocalHandovers(plan);
         var firstUnready = plan.IsOrdered ? OrderedStart.FirstUnreadySlot(plan.State, plan.Active) : int.MaxValue;
-        foreach (var task in plan.Active)
+        foreach (var task in plan.Active.Where(task => task.Desired == TaskState.Ready))
         {
-            if (task.Desired != TaskState.Ready)
-                continue;
+            // A node can start a task by itself once its predecessor on that node has stopped.
             if (LocalHandovers.HasStarted(task))
                 plan.AllowStart(task, after: null);
-            // A node can start a task by itself once its predecessor on that node has stopped.
-            var after = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
-            var isSlotBlocked = occupied.Contains(task.SlotKey) && after is null;
-            var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task);
-            if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot)
-                continue;
-            if (task.Restart is { } restart && restart.NotBefore > plan.Now)
-                plan.WakeAt(restart.NotBefore);
-            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, after))
-                plan.AllowStart(task, after);
-            else if (task.Status.State == TaskState.Ready)
-                plan.WakeAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
+            var localPredecessor = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
+            var isSlotBlocked = occupied.Contains(task.SlotKey) && localPredecessor is null;
+            var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task); // as in a StatefulSet
+            if (!isSlotBlocked && plan.WaitReason is null && !awaitsLowerSlot)
+                StartWhenDue(plan, progress, task, localPredecessor, writers);
         }
     }
 
+    /// <summary>Waits for the restart delay and, if a volume allows one writer only, for the previous writer.</summary>
+    private static void StartWhenDue(
+        TaskPlan plan, UpdateProgress progress, ServiceTask task, ServiceTask? after, Lazy<WriterGate> writers)
+    {
+        if (task.Restart is { } restart && restart.NotBefore > plan.Now)
+            plan.WakeAt(restart.NotBefore);
+        else if (!progress.IsSingleWriter(task) || !writers.Value.Blocks(task, after))
+            plan.AllowStart(task, after);
+        else if (task.Status.State == TaskState.Ready)
+            plan.WakeAt(plan.Now + PredecessorPoll);
+    }
+
+    /// <summary>Unlike an update, draining a task whose data is on the node respects a budget of 0.</summary>
     private static bool TryStopStranded(TaskPlan plan, LeavingSlot slot) => slot.IsDrainedWithData(plan)
         ? !NodeFitness.WaitsForBudget(plan, slot.Old) && plan.TryStop(slot.Old, StopCause.Drain)
         : TryStop(plan, slot);
@@ -115,12 +126,14 @@ internal static class RollingUpdate
     private static void HandOver(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
     {
         var (old, successor) = (slot.Old, slot.Successor!);
+        // The old task keeps serving beside a canary, and beside a successor that may still fail.
         if (progress.StaysBesideCanary(old) || progress.AwaitsStability(old, successor))
             return;
         var hasTakenOver = successor.Status.CurrentState is TaskState.Running or TaskState.Complete;
+        var isMove = slot.Cause is StopCause.Rebalancing or StopCause.Drain;
         if (hasTakenOver || MayStopFirst(plan, progress, slot))
             StopForSuccessor(plan, progress, slot);
-        else if (slot.Cause is StopCause.Rebalancing or StopCause.Drain && !NodeFitness.IsDrained(plan.State, old))
+        else if (isMove && !NodeFitness.IsDrained(plan.State, old)) // a move off a drained node is never cancelled
             AbandonIfStuck(plan, old, successor);
     }
 
@@ -148,10 +161,8 @@ internal static class RollingUpdate
             RemoveUnstarted(plan, slot.Successor);
     }
 
-    /// <summary>
-    /// Removes a successor that has not started. If it waited for the availability gate, it would miss the update
-    /// deadline, and use the parallelism that the repair of another slot needs.
-    /// </summary>
+    /// <summary>Removes a successor that has not started, instead of letting it await the availability gate.</summary>
+    /// <remarks>It would miss the update deadline, and use the parallelism that another slot's repair needs.</remarks>
     private static void RemoveUnstarted(TaskPlan plan, ServiceTask? successor)
     {
         if (successor is { Desired: TaskState.Ready })
@@ -189,10 +200,8 @@ internal static class RollingUpdate
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
         && (!NodeFitness.IsLost(state, task) || NodeFitness.MayStillRun(state, task));
 
-    /// <summary>
-    /// The task will stop once its successor is prepared. An unstarted task that is alone in its slot, such as an old
-    /// task that is restarted during a canary stage, is excluded: it would wait for itself.
-    /// </summary>
+    /// <summary>The task will stop once its successor is prepared.</summary>
+    /// <remarks>An unstarted task alone in its slot, as after a restart during a canary, would await itself.</remarks>
     private static bool WillStopFirst(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
         task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
         && progress.StopsFirst(task)

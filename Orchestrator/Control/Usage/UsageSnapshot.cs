@@ -34,10 +34,8 @@ public sealed record NodeSample(DateTimeOffset At, UsageReport Report)
 /// <param name="IsComplete">false if a node that may have served requests has not reported them</param>
 public readonly record struct ServiceRequests(double PerSecond, int InFlight, bool IsComplete);
 
-/// <summary>
-/// Current usage as the leader knows it. Immutable, not replicated, and without stale samples: an absent value is
-/// unknown, never zero. A new instance appears about once a second at most, so caches may compare by reference.
-/// </summary>
+/// <summary>The leader's view of current usage. Immutable, not replicated, and without stale samples.</summary>
+/// <remarks>Absent means unknown, not zero. Replaced about once a second at most: compare by reference.</remarks>
 public sealed record UsageSnapshot
 {
     /// <summary>Nothing is known, as just after a change of leader.</summary>

@@ -3,10 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>
-/// The <see cref="ServiceOptions"/> that concern one container. As service labels they apply to the main container
-/// only; another container has its own in <see cref="PodContainer.Options"/>.
-/// </summary>
+/// <summary>The <see cref="ServiceOptions"/> that concern one container: as service labels, the main one.</summary>
+/// <remarks>Another container has its own in <see cref="PodContainer.Options"/>.</remarks>
 public static class PerContainerOptions
 {
     private static readonly ImmutableArray<string> ProbePrefixes =

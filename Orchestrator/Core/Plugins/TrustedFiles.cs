@@ -4,10 +4,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>
-/// Checks that only root and the daemon's user can change or replace files. A plugin runs as the daemon's user, so any
-/// other writer could become that user.
-/// </summary>
+/// <summary>Checks that only root and the daemon's user can change or replace files.</summary>
+/// <remarks>A plugin runs as the daemon's user, so any other writer could become that user.</remarks>
 [SupportedOSPlatform("linux")]
 internal static class TrustedFiles
 {

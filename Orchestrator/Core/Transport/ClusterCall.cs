@@ -85,10 +85,7 @@ public static class ClusterCall
         await DrainAsync(context);
     }
 
-    /// <summary>
-    /// Completes the response and gives the caller time to finish its request body. Resetting a body while it is
-    /// being written may hang the writer; see <see cref="PushContent"/>.
-    /// </summary>
+    /// <summary>Ends the response, then drains the body: a reset may hang its <see cref="PushContent"/>.</summary>
     private static async Task DrainAsync(HttpContext context)
     {
         await context.Response.CompleteAsync();

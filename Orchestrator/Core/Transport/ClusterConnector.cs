@@ -43,10 +43,8 @@ public sealed class ClusterConnector
     /// <summary>A copy that reports the socket of each new connection. The connection keeps owning it.</summary>
     public ClusterConnector Observed(Action<Socket> onConnected) => new(_createOptions) { OnConnected = onConnected };
 
-    /// <summary>
-    /// A handler for HTTP/2 to <c>https://ip:port</c>; the caller disposes it. A failure is inside the
-    /// <see cref="HttpRequestException"/>: <see cref="PeerException.FindIn"/>.
-    /// </summary>
+    /// <summary>A handler for HTTP/2 to <c>https://ip:port</c>; the caller disposes it.</summary>
+    /// <remarks>Failures are wrapped; unwrap them with <see cref="PeerException.FindIn"/>.</remarks>
     /// <param name="connectTimeout">null = <see cref="ConnectTimeout"/></param>
     public SocketsHttpHandler CreateHandler(TimeSpan? connectTimeout = null) => new()
     {

@@ -6,10 +6,8 @@ using System.Text;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary>
-/// <c>swarmnet sample web [--port N]</c>: a demo web server that needs no image and responds with its task's name.
-/// It uses plain sockets to start fast and use little memory, so that hundreds fit on a small host.
-/// </summary>
+/// <summary><c>swarmnet sample web</c>: a demo server that needs no image and responds with its task's name.</summary>
+/// <remarks>Plain sockets start fast and use little memory, so that hundreds fit on a small host.</remarks>
 public static class SampleWeb
 {
     private const int DefaultPort = 8080;

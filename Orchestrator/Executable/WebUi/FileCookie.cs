@@ -7,10 +7,8 @@ using Orchestrator.Manager.Api.WebUi;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>
-/// The credential for static files, which browsers request without a bearer token. Browsers send a cookie to every port
-/// of a host, so it neither reveals the token nor gives access to data.
-/// </summary>
+/// <summary>Authenticates requests for static files, which carry no bearer token.</summary>
+/// <remarks>Browsers send a cookie to every port of a host, so it reveals no token and unlocks no data.</remarks>
 internal static class FileCookie
 {
     private const string Name = "swarmnet-page";

@@ -14,10 +14,8 @@ internal sealed class AssignmentPacer(TimeProvider time)
 
     public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(15);
 
-    /// <summary>
-    /// After this time without a new task, waiting would not fill the messages any further. It must exceed the gaps
-    /// between the placements of an overloaded leader, or the unbatched messages would keep it overloaded.
-    /// </summary>
+    /// <summary>After this time without a new task, waiting would not fill the messages any further.</summary>
+    /// <remarks>Must exceed the placement gaps of an overloaded leader, or unbatched messages keep it so.</remarks>
     public static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);

@@ -36,7 +36,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         if (before is not null) // stop waiting for nodes that no longer route traffic
             foreach (var node in MapDifference.Between(before.State.Nodes, next.State.Nodes))
                 if (!MayRoute(node.After))
-                    Release(held => held.PendingNodes.Remove(new NodeId(node.Key)) && held.PendingNodes.Count == 0);
+                    Release(held => held.StopAwaiting(new NodeId(node.Key)));
         foreach (var service in LeavingTasks(before, next).GroupBy(task => task.Service))
         {
             var nodes = NodesRoutingTo(service.Key, next).ToArray();
@@ -59,8 +59,8 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     }
 
     /// <summary>Records that the node has applied the route table of that version.</summary>
-    public void Acknowledge(NodeId node, ulong version) => Release(
-        held => held.Version <= version && held.PendingNodes.Remove(node) && held.PendingNodes.Count == 0);
+    public void Acknowledge(NodeId node, ulong version) =>
+        Release(held => held.Version <= version && held.StopAwaiting(node));
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -103,6 +103,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             return _stops.Count == 0 ? null : _stops.Min(TimeUntilCheck);
     }
 
+    /// <summary>Ends the matching delays, and wakes the sessions that must now send the stops.</summary>
     private void Release(Func<HeldStop, bool> shouldRelease)
     {
         var nodes = new HashSet<NodeId>();
@@ -119,7 +120,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         sessions.Wake(nodes);
     }
 
-    /// <summary>Tasks that have just stopped serving. They keep running until their node receives the stop.</summary>
+    /// <summary>Tasks that just stopped serving, unless only for minReadySeconds. They run until their stop.</summary>
     private static IEnumerable<RoutedTask> LeavingTasks(RouteTable? before, RouteTable next) =>
         MapDifference.Between((before?.Routes ?? Routes.None).Services, next.Routes.Services)
             .Where(service => service.After is not null)
@@ -162,5 +163,8 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         public HashSet<NodeId> PendingNodes => awaited;
 
         public required ImmutableArray<ServiceTask> Tasks { get; init; }
+
+        /// <returns>whether that was the last awaited node</returns>
+        public bool StopAwaiting(NodeId node) => PendingNodes.Remove(node) && PendingNodes.Count == 0;
     }
 }

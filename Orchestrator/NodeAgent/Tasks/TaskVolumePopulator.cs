@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Populates a container's volumes with a client's uploaded files, on either runtime.</summary>
+/// <summary>Fills a container's volumes with uploads: files from a client's project, stored as secrets.</summary>
 internal sealed class TaskVolumePopulator(AgentContext agent)
 {
     /// <summary>Enough to wait out a task that has a file open only briefly.</summary>
@@ -64,7 +64,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         return true;
     }
 
-    /// <summary>Accepts any copy of the volume: the task's preparation has verified that it is current.</summary>
+    /// <summary>Accepts any generation of the volume: the task's preparation has verified that it is current.</summary>
     private async Task<VolumePopulator> CreatePopulatorAsync(
         TaskId starting, Mount mount, List<BundleEntry> entries, CancellationToken ct)
     {

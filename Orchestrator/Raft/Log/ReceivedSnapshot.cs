@@ -3,11 +3,9 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A snapshot that is being received from the leader, collected in a file beside the log.</summary>
-/// <remarks>
-/// The file has a <see cref="SealedHeader"/> with the snapshot's index, then <see cref="ReceivedChunk"/>s in order.
-/// Damaged chunks are truncated and received again. The complete snapshot is rewritten as a <see cref="SnapshotFile"/>.
-/// </remarks>
+/// <summary>A snapshot that is arriving from the leader, collected beside the log until it is rewritten as a
+/// <see cref="SnapshotFile"/>. Damaged chunks are truncated and received again.</summary>
+/// <remarks>Layout: a <see cref="SealedHeader"/> with its index, then <see cref="ReceivedChunk"/>s in order.</remarks>
 public sealed class ReceivedSnapshot : IDisposable
 {
     private readonly LogEnv _env;
@@ -111,6 +109,7 @@ public sealed class ReceivedSnapshot : IDisposable
         var (at, length) = ((long)SealedHeader.Size, 0L);
         if (!ReceivedChunk.TryRead(window, ref at, cipher, out var next))
             return null;
+        // Keep the intact chunks that continue the first one without a gap, and truncate the rest.
         var (end, first) = (at, next.Chunk);
         do
         {

@@ -2,11 +2,8 @@ using System.Buffers.Binary;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The header of a Raft log segment, with the first log index and the ID of the encryption key.</summary>
-/// <remarks>
-/// It is flushed before the first record is written. In format 1 it had 32 bytes: file header, first index (u64),
-/// CRC-32C of these, end mark; such segments are read and never appended to.
-/// </remarks>
+/// <summary>A Raft log segment's header: its first index and encryption key ID. Flushed before any record.</summary>
+/// <remarks>Format 1 (never appended to) has 32 bytes: file header, first index (u64), CRC-32C, end mark.</remarks>
 internal static class SegmentHeader
 {
     public const int FirstFormatSize = 32;

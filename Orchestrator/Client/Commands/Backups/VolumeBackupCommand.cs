@@ -4,7 +4,7 @@ using Orchestrator.Client.Commands.Volumes;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <summary>A slot template is a volume name with <c>{{.Task.Slot}}</c>. It names one volume per slot.</summary>
+/// <summary>Serves <c>volume backup</c>. An empty volume name means the cluster's own state.</summary>
 internal static class VolumeBackupCommand
 {
     private static readonly string[] Actions = ["--rm", "--show", "--cancel"];
@@ -56,6 +56,7 @@ internal static class VolumeBackupCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var volume = RepositoryFlags.VolumeOrCluster(run);
+        // At most one kind of flag is allowed: one action, flags that start a backup, or flags that set the policy.
         string[] chosen =
         [
             .. Actions.Where(run.IsOn), .. StartFlags.Where(run.IsOn).Take(1),
@@ -89,14 +90,28 @@ internal static class VolumeBackupCommand
     public static Task<BackupPolicyDto?> FindAsync(Invocation run, string volume, CancellationToken ct) =>
         OptionalCall.TryAsync(() => run.Api.GetBackupPolicyAsync(volume, ct), e => e.ExitCode == ExitCode.NotFound);
 
-    /// <summary>Settings without a flag keep their values.</summary>
     private static async Task SetPolicyAsync(Invocation run, string volume, CancellationToken ct)
     {
         var stored = await FindAsync(run, volume, ct);
-        var old = stored ?? new BackupPolicyDto();
-        var basePolicy = run.Text("--like") is not { } other ? old
-            : other.Length > 0 ? await run.Api.GetBackupPolicyAsync(other, ct)
-            : throw CliException.Usage("--like is empty");
+        var policy = await ApplyFlagsAsync(run, volume, stored ?? new BackupPolicyDto(), ct);
+        var isCluster = volume.Length == 0;
+        if (run.IsGiven("--passphrase-file") || (isCluster && stored is null))
+            policy = policy with { Passphrase = Passphrase.ForNew(run) };
+        foreach (var warning in (await run.Api.SetBackupPolicyAsync(volume, policy, ct)).Warnings)
+            run.Error.WriteLine($"Warning: {warning}.");
+        if (stored is null)
+            run.Error.WriteLine($"Keep the repository's password{(isCluster ? " and the passphrase" : "")} "
+                + "outside the cluster. To test the policy, run this command again without its flags.");
+    }
+
+    /// <summary>A setting without a flag keeps its value, unless <c>--like</c> copies it from another policy.</summary>
+    private static async Task<BackupPolicyDto> ApplyFlagsAsync(
+        Invocation run, string volume, BackupPolicyDto old, CancellationToken ct)
+    {
+        var like = run.Text("--like");
+        if (like is "")
+            throw CliException.Usage("--like is empty");
+        var basePolicy = like is null ? old : await run.Api.GetBackupPolicyAsync(like, ct);
         var command = RepositoryFlags.Command(run);
         var consistency = run.Choice("--consistency", "stop", "command", "live")
             ?? (command is null ? old.Consistency : "command");
@@ -109,10 +124,10 @@ internal static class VolumeBackupCommand
             : null;
         if (restore is [_, ..])
             await run.Api.RequireBackupFeatureAsync("--restore-command", ct);
-        // A manager preserves the commands of the volume's own policy, but not those inherited from a slot template.
+        // A manager keeps omitted commands, unless inherited from the policy of a name with {{.Task.Slot}}.
         if (consistency == "command" && old.Volume != volume)
             (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
-        var policy = new BackupPolicyDto
+        return new BackupPolicyDto
         {
             Repository = RepositoryFlags.Apply(run, basePolicy.Repository),
             Consistency = consistency,
@@ -128,15 +143,7 @@ internal static class VolumeBackupCommand
             KeepDaily = Count("--keep-daily") ?? basePolicy.KeepDaily,
             KeepWeekly = Count("--keep-weekly") ?? basePolicy.KeepWeekly,
             KeepMonthly = Count("--keep-monthly") ?? basePolicy.KeepMonthly,
-            Passphrase = run.IsGiven("--passphrase-file") || (volume.Length == 0 && stored is null)
-                ? Passphrase.ForNew(run)
-                : null,
         };
-        foreach (var warning in (await run.Api.SetBackupPolicyAsync(volume, policy, ct)).Warnings)
-            run.Error.WriteLine($"Warning: {warning}.");
-        if (stored is null)
-            run.Error.WriteLine($"Keep the repository's password{(volume.Length == 0 ? " and the passphrase" : "")} "
-                + "outside the cluster. To test the policy, run this command again without its flags.");
 
         int? Count(string flag) => run.Count(flag) is { } count ? int.CreateSaturating(count) : null;
     }

@@ -6,16 +6,14 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>
-/// Finds the Secrets, ConfigMaps and PersistentVolumeClaims of a namespace that manifests can refer to. Key KEY of a
-/// Secret or ConfigMap (the owner) is stored as the swarmnet secret or config (a file) named <c>NAME.KEY</c>. An object
-/// is applied if <c>swarmnet apply</c> created it. Its origin is its <c>Kind/name</c>. Pure.
-/// </summary>
+/// <summary>Finds the existing Secrets, ConfigMaps and PersistentVolumeClaims that manifests can use. Pure.</summary>
+/// <remarks>Each key of a Secret or ConfigMap is one Docker secret or config (a file) named <c>NAME.KEY</c>.</remarks>
 internal static class ExistingObjects
 {
     /// <param name="stack">the stack being deployed; its objects are omitted, because its files define them</param>
     public static ImmutableArray<ExistingObject> In(string ns, StackState state, string stack)
     {
+        // The manifests that "swarmnet apply" has stored, by Kind/name. They form a stack of their own.
         var applied = StoredObject.In(state).Where(_ => stack != StackNames.Applied).ToDictionary(obj => obj.Origin);
         return
         [
@@ -32,11 +30,12 @@ internal static class ExistingObjects
             select WithKeys(names.Key, [.. names], applied.GetValueOrDefault($"{kind}/{names.Key.Name}"));
     }
 
+    /// <summary>The Secret or ConfigMap in the file's Kind/name label or, outside a stack, in its name.</summary>
     private static ExistingObject? OwnerOf(string ns, string kind, TaskFileSpecDto file)
     {
         var stack = StackNames.Of(file.Labels);
-        if (StackNames.OriginOf(file.Labels)?.Split('/') is [var origin, var name])
-            return origin == kind ? new(ns, kind, name, stack == StackNames.Applied ? null : stack) : null;
+        if (StackNames.OriginOf(file.Labels)?.Split('/') is [var labelKind, var name])
+            return labelKind == kind ? new(ns, kind, name, stack == StackNames.Applied ? null : stack) : null;
         return string.IsNullOrEmpty(stack) && file.Name!.Split('.') is [var prefix, _, ..]
             ? new(ns, kind, prefix, null)
             : null;
@@ -63,10 +62,10 @@ internal static class ExistingObjects
         }
     }
 
-    /// <summary>Empty if a PersistentVolume is applied: a claim's data may then differ from its named volume.</summary>
-    private static IEnumerable<ExistingObject> Claims(string ns, IEnumerable<string> origins)
+    /// <summary>Empty if a PersistentVolume was applied: a claim's data may then differ from its volume.</summary>
+    private static IEnumerable<ExistingObject> Claims(string ns, IEnumerable<string> kindsAndNames)
     {
-        var names = origins.Select(origin => origin.Split('/')).ToLookup(parts => parts[0], parts => parts[^1]);
+        var names = kindsAndNames.Select(text => text.Split('/')).ToLookup(parts => parts[0], parts => parts[^1]);
         return names.Contains("PersistentVolume")
             ? []
             : names[VolumeClaims.Kind].Select(name => new ExistingObject(ns, VolumeClaims.Kind, name, null));

@@ -26,36 +26,38 @@ internal static class StackImages
     public static async Task<ServiceStep> ResolveAsync(Invocation run, ServiceStep step, CancellationToken ct)
     {
         var before = step.Before?.Spec.TaskTemplate;
-        var (registry, auth) = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
-        if (auth == RegistryCredentials.None && before is not null)
-            auth = null; // keep the stored credentials, which may still work
+        var login = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
+        if (login.Auth == RegistryCredentials.None && before is not null)
+            login.Auth = null; // keep the stored credentials, which may still work
         var resolveMode = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
-        await PinAsync(step.Wanted, before, resolveMode);
-        foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? [])
+        await PinAsync(run, step.Wanted, before, resolveMode, login, ct);
+        foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? []) // sidecars and init containers
         {
             var old = before?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
             var oldTask = old is null ? null : PodImages.AsService(old).TaskTemplate;
-            await PinAsync(PodImages.AsService(container), oldTask, resolveMode);
+            await PinAsync(run, PodImages.AsService(container), oldTask, resolveMode, login, ct);
         }
-        return step with { RegistryAuth = auth };
+        return step with { RegistryAuth = login.Auth };
+    }
 
-        async Task PinAsync(ServiceSpecDto spec, TaskSpecDto? stored, string? policy)
-        {
-            var (image, old) = (spec.Container().Image, stored?.ContainerSpec?.Image);
-            if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
-                return; // a host program, or pinned in the file
-            var declared = spec.TaskTemplate?.Placement?.Platforms;
-            var isSameTag = old is not null && ImagePinning.StripDigest(old) == ImagePinning.StripDigest(image);
-            if (isSameTag && stored?.Placement?.Platforms is { Count: > 0 } platforms)
-                spec.Placement().Platforms = platforms;
-            if (isSameTag && policy is ImageFlags.Changed or ImageFlags.Never)
-                spec.Container().Image = old;
-            else if (policy != ImageFlags.Never && await ImagePinning.CanResolveAsync(run, spec, ct))
-                await ImagePinning.PinAsync(
-                    run, spec, isNamed: !isSameTag, name.Registry == registry ? auth : null, isSameTag ? old : null, ct);
-            if (declared is not null) // platforms in the file override the stored and the resolved ones
-                spec.Placement().Platforms = declared;
-        }
+    /// <summary>Pins one image. An unchanged tag keeps its stored digest and platforms unless it is resolved.</summary>
+    private static async Task PinAsync(Invocation run, ServiceSpecDto spec, TaskSpecDto? stored, string? resolveMode,
+        (string? Registry, string? Auth) login, CancellationToken ct)
+    {
+        var (image, old) = (spec.Container().Image, stored?.ContainerSpec?.Image);
+        if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
+            return; // a program that runs without a container, or pinned in the file
+        var declared = spec.TaskTemplate?.Placement?.Platforms;
+        var auth = name.Registry == login.Registry ? login.Auth : null;
+        var isSameTag = old is not null && ImagePinning.StripDigest(old) == ImagePinning.StripDigest(image);
+        if (isSameTag && stored?.Placement?.Platforms is { Count: > 0 } platforms)
+            spec.Placement().Platforms = platforms;
+        if (isSameTag && resolveMode is ImageFlags.Changed or ImageFlags.Never)
+            spec.Container().Image = old;
+        else if (resolveMode != ImageFlags.Never && await ImagePinning.CanResolveAsync(run, spec, ct))
+            await ImagePinning.PinAsync(run, spec, isNamed: !isSameTag, auth, isSameTag ? old : null, ct);
+        if (declared is not null) // platforms in the file override the stored and the resolved ones
+            spec.Placement().Platforms = declared;
     }
 
     /// <summary>A service stores one credential: that of its first image whose registry has one.</summary>
@@ -65,7 +67,7 @@ internal static class StackImages
         var registries = spec.TaskTemplate.Containers().Select(container => ImagePinning.RegistryOf(container.Image))
             .OfType<string>().Distinct().ToList();
         var found = new List<(string Registry, string Auth)>();
-        foreach (var registry in registries.Count > 1 ? registries : [])
+        foreach (var registry in registries.Count > 1 ? registries : []) // a single registry needs no search
             if (await new CredentialStore(run.Context).FindAsync(registry, ct) is { } credentials)
                 found.Add((registry, credentials.ToHeader()));
         if (found.Count > 1)

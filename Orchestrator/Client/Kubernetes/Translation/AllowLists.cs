@@ -15,6 +15,7 @@ internal static class AllowLists
         foreach (var policy in set.All("NetworkPolicy"))
         {
             var (spec, types) = (policy.Spec, policy.Spec["policyTypes"].Texts);
+            // As in Kubernetes, a policy without policyTypes restricts ingress, and egress only if it has such rules.
             CheckEgress(spec["egress"], types.Length == 0 ? spec["egress"].Items.Length > 0 : types.Contains("Egress"));
             var selected = set.Select(LabelSelector.Of(spec["podSelector"]));
             if (types.Length > 0 && !types.Contains("Ingress"))
@@ -35,7 +36,8 @@ internal static class AllowLists
 
     private static void CheckEgress(Field rules, bool isRestricted)
     {
-        if (isRestricted && !rules.Items.Any(rule => rule["to"].Items.Length + rule["ports"].Items.Length == 0))
+        var allowsAll = (Field rule) => rule["to"].Items.Length + rule["ports"].Items.Length == 0;
+        if (isRestricted && !rules.Items.Any(allowsAll))
             rules.Error("outbound connections cannot be restricted: remove Egress from the policy");
     }
 

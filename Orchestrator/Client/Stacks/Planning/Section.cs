@@ -3,10 +3,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>
-/// Reads a YAML map key by key and collects its problems. There is no separate schema: a key that no caller has read
-/// is reported as unknown.
-/// </summary>
+/// <summary>Reads a YAML map, collecting problems. It has no schema: unread keys are reported as unknown.</summary>
 internal sealed class Section(YamlMap map, string path, ProblemList problems)
 {
     private readonly HashSet<string> _readKeys = new(StringComparer.Ordinal);

@@ -87,14 +87,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         var consistency = part.Text("consistency");
         var (bind, volume, tmpfs) = (part.Child("bind"), part.Child("volume"), part.Child(Tmpfs));
         part.ReportUnknownKeys();
-        if (type is null && !part.Has("type"))
-            Error(item.Location, "type is missing: specify volume, bind or tmpfs");
-        if (target is null)
-            Error(item.Location, "target is missing: specify the path in the container");
-        if (type == "bind" && string.IsNullOrEmpty(source))
-            Error(item.Location, "source is missing: specify the path on the nodes");
-        if (type == Tmpfs && source is not null)
-            part.Error("source", "a tmpfs mount has no source: remove this key");
+        CheckRequiredKeys(part, item.Location, type, source, target);
         foreach (var (key, options) in new[] { ("bind", bind), ("volume", volume), (Tmpfs, tmpfs) })
             if (type is not null && options is not null && key != type)
                 part.Error(key, $"these options do not apply to type: {type}");
@@ -115,6 +108,18 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         return mount;
     }
 
+    private void CheckRequiredKeys(Section part, SourceLocation location, string? type, string? source, string? target)
+    {
+        if (type is null && !part.Has("type")) // an invalid type is already reported
+            Error(location, "type is missing: specify volume, bind or tmpfs");
+        if (target is null)
+            Error(location, "target is missing: specify the path in the container");
+        if (type == "bind" && string.IsNullOrEmpty(source))
+            Error(location, "source is missing: specify the path on the nodes");
+        if (type == Tmpfs && source is not null)
+            part.Error("source", "a tmpfs mount has no source: remove this key");
+    }
+
     private MountDto? Create(string type, string source, string target, SourceLocation location)
     {
         if (type == "bind")
@@ -130,13 +135,13 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         return new MountDto { Type = type, Source = volume.Name, Target = target, VolumeOptions = volume.Options };
     }
 
-    /// <summary>An absolute path inside the project counts too: that is what <c>${PWD}/data</c> becomes.</summary>
-    private void AddProjectPath(string path, string spec, SourceLocation location)
+    /// <summary>Records a host path that is relative, or inside the project as <c>${PWD}/data</c> is.</summary>
+    private void AddProjectPath(string path, string asWritten, SourceLocation location)
     {
         var isInside = path != "/" && $"{path}/".StartsWith(location.Source.Folder + "/", StringComparison.Ordinal);
-        if ((spec[0] != '/' || isInside) && !path.Contains(".Node.", StringComparison.Ordinal)
-            && !path.Contains('\0', StringComparison.Ordinal))
-            stack.ProjectPaths[path] = spec;
+        var differsByNode = path.Contains(".Node.", StringComparison.Ordinal); // a template, as in {{.Node.ID}}
+        if ((asWritten[0] != '/' || isInside) && !differsByNode && !path.Contains('\0', StringComparison.Ordinal))
+            stack.ProjectPaths[path] = asWritten;
     }
 
     private static BindOptionsDto Bind(Section bind)

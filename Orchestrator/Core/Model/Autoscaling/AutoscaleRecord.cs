@@ -3,10 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The replica count of an autoscaled service. It is a row of its own, so that scaling changes neither the service's
-/// version nor its revisions.
-/// </summary>
+/// <summary>An autoscaled service's replica count, stored apart so that scaling adds no version or revision.</summary>
 [MessagePackObject]
 public sealed record AutoscaleRecord : IStoreObject, INamespaced
 {

@@ -1,10 +1,8 @@
 namespace Orchestrator.Core.Primitives.Collections;
 
 /// <summary>The keys and values of a B+ tree page, in key order.</summary>
-/// <remarks>
-/// A copy shares the keys, two thirds of the bytes, until it changes one. Most changes only replace a value, and the
-/// pages of a large map live long enough for the garbage collector to move each of them twice.
-/// </remarks>
+/// <remarks>A copy shares the keys (two thirds of the bytes) until it changes one. Most changes only replace a value,
+/// and the garbage collector moves each long-lived page of a large map twice.</remarks>
 internal struct Slots<TValue>(int capacity)
 {
     private SortKey[] _keys = new SortKey[capacity];

@@ -30,13 +30,7 @@ internal static class ContainerList
             http, filters, key => filters[key].Select(value => EngineFilterValue(view, state, key, value)));
         var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
         var all = found.Concat(missing.Select(node =>
-            LastKnown(state, node.Engine.Node!.Id, filters, http.Flag("all")) switch
-            {
-                // Compose would recreate a container whose mounts it cannot see, and lose its anonymous volumes.
-                [_, ..] when EngineFilters.AreFromCompose(filters) => throw ApiException.Unavailable(
-                    $"the project has containers on an unreachable node: {node.Error}", ErrorCodes.EngineUnreachable),
-                var known => (node.Engine, Value: known),
-            }));
+            (node.Engine, Value: OfUnreachable(state, node.Engine, node.Error, filters, http.Flag("all")))));
         var withUnqualifiedNames = !IsFromImport(http.Request);
         var containers = new List<JsonNode>();
         foreach (var (engine, listed) in all)
@@ -50,6 +44,17 @@ internal static class ContainerList
             http, containers.OrderByDescending(container => container.Number("Created")).Take(limit).ToJson());
     }
 
+    /// <summary>Fails for Compose: seeing no mounts, it would recreate containers and lose anonymous volumes.</summary>
+    private static JsonNode[] OfUnreachable(
+        StateSnapshot state, NodeEngine engine, string error, ListFilters filters, bool all)
+    {
+        var known = LastKnown(state, engine.Node!.Id, filters, all);
+        if (known.Length > 0 && EngineFilters.AreFromCompose(filters))
+            throw ApiException.Unavailable(
+                $"the project has containers on an unreachable node: {error}", ErrorCodes.EngineUnreachable);
+        return known;
+    }
+
     private static string EngineFilterValue(EngineView view, StateSnapshot state, string key, string value) =>
         key switch
         {
@@ -59,10 +64,8 @@ internal static class ContainerList
             _ => value,
         };
 
-    /// <summary>
-    /// The import command of version 0.3 reads a container's node from its shortest name. Unlike Docker's clients, it
-    /// sends no optional header.
-    /// </summary>
+    /// <summary>Detects version 0.3's import command, which reads a container's node from its shortest name. Unlike
+    /// Docker's clients, it sends no optional header.</summary>
     private static bool IsFromImport(HttpRequest request) =>
         !request.QueryString.HasValue && request.Headers.Keys.All(name => name is "Host" or "Authorization");
 
@@ -75,7 +78,7 @@ internal static class ContainerList
             .. list.Items().Where(container => (http.Flag("all") || !IsNonMainContainer(container))
                 && container.Field("Labels").Text(LabelNames.Inert).Length == 0),
         ];
-        (list as JsonArray)?.Clear();
+        (list as JsonArray)?.Clear(); // a JSON node can have only one parent
         foreach (var container in containers.Where(item => item.Field("Labels").Text(LabelNames.TaskId).Length == 0))
             foreach (var name in container.Texts("Names"))
                 ContainerLocator.RecordName(view, engine, name.TrimStart('/'), exists: true);
@@ -92,7 +95,7 @@ internal static class ContainerList
     private static JsonNode[] LastKnown(StateSnapshot state, NodeId node, ListFilters filters, bool all)
     {
         if (filters.Keys.Except([EngineFilters.Node, "label", "name", "id"]).Any())
-            return [];
+            return []; // only these filters can be evaluated without the engine
         var runsOlderVersion = state.Node(node) is { IsReady: true } ready
             && !ready.Description.Abilities.HasFlag(AgentAbilities.TaskSockets);
         var tasks = state.TasksOn(node).Values

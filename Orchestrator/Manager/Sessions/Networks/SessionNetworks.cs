@@ -1,9 +1,7 @@
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>
-/// Sends one node the changes of the cluster's route table, and tracks which version it has applied. Each update is a
-/// <see cref="NetworkSet"/> with a sequence number: first the full state, then deltas.
-/// </summary>
+/// <summary>Sends one node the changes of the cluster's route table, and tracks which version it has applied.</summary>
+/// <remarks>Each update is a numbered <see cref="NetworkSet"/>: first the full state, then deltas.</remarks>
 internal sealed class SessionNetworks
 {
     private readonly Lock _gate = new();

@@ -44,10 +44,8 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
         return segment;
     }
 
-    /// <summary>
-    /// Deletes the segments that are farthest outside the retention, until the tier's maximum count remains. Expiry by
-    /// age would delete everything when the clock jumps ahead.
-    /// </summary>
+    /// <summary>Deletes the segments farthest outside the retention, down to the tier's maximum count.</summary>
+    /// <remarks>Expiry by age would delete everything when the clock jumps ahead.</remarks>
     public void Trim(long now)
     {
         while (_segments.Count > tier.MaxSegments)

@@ -10,12 +10,13 @@ internal static class MeshRequests
     {
         var destination = exchange.Connection.Destination!;
         var upstream = table.ByVirtualAddress.GetValueOrDefault(destination.Address);
-        // An alias is a port of a service name, which is like a Kubernetes Service.
+        // Otherwise the address may be an alias: the IP and port of a Kubernetes-style Service that selects services.
         if (upstream is null && table.ByAlias.TryGetValue(destination, out var target))
             (upstream, exchange.Alias) = (target.Choose(exchange.Client.Text), target.Alias);
 
-        // A connection still reaches the proxy after its port has left the mesh, so the caller must reconnect.
-        if (upstream?.Service.Http.MeshPorts.Contains(exchange.Port) != true || exchange.Alias is { IsFormer: true })
+        // An open connection still reaches the proxy after its port has left the mesh, so the caller must reconnect.
+        var isInMesh = upstream?.Service.Http.MeshPorts.Contains(exchange.Port) == true;
+        if (!isInMesh || exchange.Alias is { IsFormer: true })
             exchange.CloseAfterResponse();
         if (upstream is null)
             return LocalReply.NoTask;

@@ -8,10 +8,8 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// the tunnel, but clouds serve disks and mirrors in that range. So the host's routes and firewall see only the host
 /// address (0.254/16), and stateless rules translate between the two at the tunnel device.
 /// </summary>
-/// <remarks>
-/// Both addresses of a node must have the same Internet checksum: nftables cannot correct the outer UDP checksum of a
-/// packet whose inner checksum is offloaded.
-/// </remarks>
+/// <remarks>Both must have the same Internet checksum: nftables cannot correct the outer UDP checksum of a packet whose
+/// inner checksum is offloaded.</remarks>
 internal static class TunnelAddresses
 {
     internal const string Table = "inet swarmnet_tunnel";

@@ -5,10 +5,8 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// The veth pair that connects a container or process to a network: one end in the router namespace, one in its own.
-/// This type only builds commands for <c>ip</c> and <c>nft</c>; <see cref="Connector"/> runs them.
-/// </summary>
+/// <summary>The veth pair between the network namespaces of a container or process and of the node's router.</summary>
+/// <remarks>Only builds commands for <c>ip</c> and <c>nft</c>; <see cref="Connector"/> runs them.</remarks>
 /// <param name="Outer">the name of the router's interface</param>
 /// <param name="Inner">the name of the container's or process's interface</param>
 /// <param name="Pid">a process in whose network namespace the inner interface is created</param>

@@ -27,10 +27,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
 
     private static string TimeoutError => $"the registry did not respond within {ResponseTimeout.TotalSeconds:0} s";
 
-    /// <summary>
-    /// Pulls an image referenced by tag, since the tag may have moved. If the pull fails, uses the local image and
-    /// adds a notice to the task.
-    /// </summary>
+    /// <summary>Pulls a tag, which may have moved. On failure, uses the local image and notifies the task.</summary>
     /// <exception cref="RuntimeException">Rejected: the pull failed and there is no local image</exception>
     public async Task RefreshAsync(RuntimeTask task, CancellationToken ct)
     {
@@ -97,7 +94,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
     private async Task<string> PullAsync(RuntimeTask task, bool force, CancellationToken ct)
     {
         var requestedAt = time.GetTimestamp();
-        // The containers of a pod share one header, but may come from different registries.
+        // The containers of a pod share one X-Registry-Auth header, but may come from different registries.
         task = task with { RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth) };
         // The key includes the credentials, so a task cannot reuse the result of another task's authenticated pull.
         using var pullLock = await _pulls.EnterAsync($"{task.Container.Image} {task.RegistryAuth}", ct);
@@ -112,7 +109,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
         var pull = () => isPresent
             ? TryPullAsync(task, ct)
             : _puller.PullAsync(task.Container.Image, task.RegistryAuth, progressed, ct);
-        var error = await (store?.TrackPullAsync(task.Container.Image, pull, ct) ?? pull());
+        var error = store is null ? await pull() : await store.TrackPullAsync(task.Container.Image, pull, ct);
         pullLock.Result = new PullOutcome(startedAt, error);
         return error;
     }

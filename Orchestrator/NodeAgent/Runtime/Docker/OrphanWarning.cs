@@ -2,10 +2,8 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Warns before an interactive shell in a container whose PID 1 is PostgreSQL. PID 1 inherits the shell's orphaned
-/// children, and PostgreSQL treats a killed child as a crashed backend.
-/// </summary>
+/// <summary>Warns before an interactive shell in a container whose PID 1 is PostgreSQL.</summary>
+/// <remarks>PID 1 inherits the shell's orphans, and PostgreSQL takes a killed child for a crashed backend.</remarks>
 internal static class OrphanWarning
 {
     private const string Text =

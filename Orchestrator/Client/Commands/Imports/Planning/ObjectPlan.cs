@@ -5,7 +5,8 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 
 internal sealed record NodeLabelStep(NodeDto Node, IReadOnlyDictionary<string, string> Added);
 
-/// <summary>Node labels, networks, configs and secrets to copy from Swarm (Old). Copying stops nothing.</summary>
+/// <summary>Node labels, networks, configs and secrets to copy from Swarm (Old) to swarmnet (New). Copying stops no
+/// task. A finding is a note, warning or blocker for the user.</summary>
 internal sealed class ObjectPlan
 {
     /// <summary>Marks a Swarm node that a rollback has paused.</summary>
@@ -29,11 +30,10 @@ internal sealed class ObjectPlan
         _usedSecrets = [.. services.Where(x => !old.IsJob(x)).SelectMany(x => x.Spec.SecretNames())];
 
         foreach (var node in old.Nodes.OrderBy(NameSearch.NameOf, StringComparer.Ordinal))
-            Add(node);
+            AddLabels(node);
         foreach (var network in old.Networks.OrderBy(network => network.Name, StringComparer.Ordinal))
-            if (network is { Scope: "swarm", Ingress: false, Name: not ("host" or "bridge" or "none") }
-                && IsSelected(networks.Contains(network.Name), network.Labels))
-                Add(network);
+            if (IsUserDefined(network) && IsSelected(networks.Contains(network.Name), network.Labels))
+                AddNetwork(network);
         foreach (var config in Selected(old.Configs, configs))
             AddConfig(config);
         foreach (var secret in Selected(old.Secrets, secrets))
@@ -43,8 +43,9 @@ internal sealed class ObjectPlan
 
         // An object that no selected service uses is imported with its stack or, without a stack, by a full import.
         bool IsSelected(bool isUsed, IReadOnlyDictionary<string, string>? labels) => isUsed
-            || (StackNames.Of(labels) is { } stack ? units?.Contains(stack) != false && !state.IsMoved(stack)
-                : units is null);
+            || (StackNames.Of(labels) is { } stack ? IsToImport(stack) : units is null);
+
+        bool IsToImport(string stack) => (units is null || units.Contains(stack)) && !state.IsMoved(stack);
 
         IEnumerable<TaskFileDto> Selected(IEnumerable<TaskFileDto> files, List<string> used) => files
             .Where(file => IsSelected(used.Contains(file.Spec.Name!), file.Spec.Labels))
@@ -68,7 +69,11 @@ internal sealed class ObjectPlan
     public static bool NeedsFile(TaskFileDto secret) =>
         secret.Spec.Templating?.Name is { Length: > 0 } || secret.Spec.Driver?.Name is { Length: > 0 };
 
-    private void Add(NodeDto node)
+    private static bool IsUserDefined(NetworkDto network) =>
+        network is { Scope: "swarm", Ingress: false, Name: not ("host" or "bridge" or "none") };
+
+    /// <summary>Adds the labels that the same host lacks in swarmnet, and reports the other differences.</summary>
+    private void AddLabels(NodeDto node)
     {
         var subject = $"node {NameSearch.NameOf(node)}";
         var labels = (node.Spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
@@ -93,7 +98,7 @@ internal sealed class ObjectPlan
             Labels.Add(new(found, labels));
     }
 
-    private void Add(NetworkDto network)
+    private void AddNetwork(NetworkDto network)
     {
         var subject = $"network {network.Name}";
         if (_state.New.Networks.FirstOrDefault(x => x.Name == network.Name && x.Scope == "swarm") is { } found)
@@ -122,13 +127,14 @@ internal sealed class ObjectPlan
         });
     }
 
-    /// <summary>Only a task's copy of the network shows whether the user chose the subnet.</summary>
+    /// <summary>Null for an automatic subnet. Only a task's copy of the network shows if the user chose it.</summary>
     private IpamDto? IpamOf(string subject, NetworkDto network)
     {
         var pools = network.Ipam.Config ?? [];
         var stored = _state.Old.Tasks.Concat(_state.Old.Attachments).SelectMany(task => task.NetworksAttachments ?? [])
             .FirstOrDefault(x => x.Network.Id == network.Id)?.Network;
-        if (stored?.Spec.IpamOptions?.Configs?.Any(pool => pool.Subnet is { Length: > 0 }) != true)
+        var isChosenByUser = stored?.Spec.IpamOptions?.Configs?.Any(pool => pool.Subnet is { Length: > 0 }) == true;
+        if (!isChosenByUser)
         {
             if (pools.Count > 0)
                 Findings.Add(new(subject, $"it gets an automatic subnet instead of {pools[0].Subnet}" + (stored is null

@@ -3,12 +3,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>
-/// Version 0.3 did not upload the sources of relative bind mounts, so its scripts copy a project to the nodes before
-/// they deploy it. A path that is too large or unreadable for an upload stays a bind mount if a node has such a copy.
-/// </summary>
+/// <summary>Keeps a path that is too large or unreadable to upload as a bind mount, if a node has a copy.</summary>
+/// <remarks>Version 0.3 did not upload relative bind mounts, so its scripts copy a project to the nodes.</remarks>
 internal static class SyncedPaths
 {
+    /// <param name="uses">the stack's mounts of paths that are relative to the Compose file</param>
     /// <param name="rejected">the paths that are too large or unreadable</param>
     /// <returns>the mounts that stay bind mounts; empty unless that avoids every rejection</returns>
     public static async Task<List<PathUse>> FindAsync(

@@ -16,7 +16,7 @@ internal sealed class ClientConnection(ListenerKind kind, RemoteClient peer)
     /// <summary>Null unless a local task calls the gateway.</summary>
     public TaskOrigin? Origin { get; init; }
 
-    /// <summary>Runs once, when the first request has arrived or the connection has closed.</summary>
+    /// <summary>A connection is pending until its first request arrives or it closes. This then runs once.</summary>
     public Action? OnPendingEnd { get; set; }
 
     public void EndPending()

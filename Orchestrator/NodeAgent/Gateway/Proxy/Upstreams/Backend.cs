@@ -13,10 +13,8 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     /// <summary>Allows two retransmissions of a lost SYN.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3.5);
 
-    /// <summary>
-    /// The pool checks once a second, so this closes a connection before the keep-alive timeouts of Gunicorn (2 s) and
-    /// Node.js (5 s). A POST on a connection that the task closes at the same moment would fail.
-    /// </summary>
+    /// <summary>With the pool's 1 s check, beats the keep-alive timeouts of Gunicorn (2 s) and Node.js (5 s).</summary>
+    /// <remarks>A POST on a connection that the task closes at the same moment would fail.</remarks>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(900);
 
     /// <summary>A task that is suspended, as for a backup, resumes by then even without the managers.</summary>
