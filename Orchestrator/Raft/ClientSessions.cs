@@ -3,13 +3,10 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Deduplicates commands per client: a retried command is applied once and gets its original result. This is part of
-/// the replicated state, so the same log yields the same sessions on every member.
+/// Deduplicates commands per client: a retried command is applied once and gets its original result. The sessions are
+/// replicated state, and so equal on every member. The least recently used client is evicted first. Each command
+/// carries the log index at which its client started, which distinguishes a new client from an evicted one.
 /// </summary>
-/// <remarks>
-/// The least recently used client is evicted first. Each command carries the log index at which its client started,
-/// which distinguishes a new client from an evicted one.
-/// </remarks>
 internal sealed class ClientSessions(
     int maxClients = ClientSessions.MaxClients, int maxResults = ClientSessions.MaxResultsPerClient)
 {

@@ -15,7 +15,6 @@ public static class ExitCode
     /// <summary>As shells report it: 128 + SIGINT.</summary>
     public const int Interrupted = 130;
 
-    /// <summary>Number and meaning, in the order of the help text.</summary>
     public static IReadOnlyList<KeyValuePair<int, string>> Table { get; } =
     [
         new(Ok, "success, including convergence if the command waits for it"),

@@ -17,9 +17,7 @@ internal enum VerdictKind
 /// <param name="Message">the explanation; "" if there is none</param>
 internal sealed record Verdict(VerdictKind Kind, string Message = "");
 
-/// <summary>
-/// Decides when a service has converged. Running tasks must stay up briefly, since they may fail right after starting.
-/// </summary>
+/// <summary>Decides when a service has converged. Tasks must stay up briefly: they may crash at startup.</summary>
 /// <param name="isRollback">the user requested the rollback, so its completion counts as success</param>
 internal sealed class ConvergenceTracker(bool isRollback)
 {

@@ -15,7 +15,6 @@ public sealed class TemplateSchema
 
     public IReadOnlyList<string> Fields { get; }
 
-    /// <summary>The element schema of a list or map.</summary>
     public TemplateSchema? Element { get; private init; }
 
     /// <summary>null when there is no such field.</summary>

@@ -12,7 +12,6 @@ public sealed record RebalanceRequestDto
     /// <summary>The maximum number of moves, including those in progress. Default: 10.</summary>
     public int? MaxMoves { get; set; }
 
-    /// <summary>Returns the moves without performing them.</summary>
     public bool? DryRun { get; set; }
 }
 

@@ -7,15 +7,15 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>The options that a restore request gives. The functions throw the API's own errors.</summary>
 /// <param name="Node">the name or id of the target node; null for the default</param>
-/// <param name="RequireFormat">refuses the named feature if its log format is not enabled</param>
+/// <param name="RequireFormat">refuses the named feature until the cluster has that Raft log format version</param>
 public sealed record RestoreOptions(
     bool HasSource, bool HasRepository, bool HasCommand, string? Node, Func<string, Node> FindNode,
     Action<int, string> RequireFormat);
 
 /// <summary>
-/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. That
-/// runs in a temporary (scratch) service, on a new copy of the volume (its instance on one node), or in the running
-/// task. A slot template, such as <c>db-{{.Task.Slot}}</c>, names the volumes of a database's replicas. Pure.
+/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. The
+/// command runs in the running task, on a new copy (an instance of the volume on one node), or in a temporary (scratch)
+/// service. A slot template, such as <c>db-{{.Task.Slot}}</c>, names the volumes of all replicas of a database. Pure.
 /// </summary>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
 {
@@ -39,7 +39,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             throw StorageException.Conflict(RunTransitions.MultipleCopiesError(name));
     }
 
-    /// <summary>The source's policy is removed with its stack. A new stack usually has the same repository.</summary>
+    /// <summary>The volume whose backup policy applies: the source, or the target if only that has one.</summary>
     public string PolicyVolume(string source) =>
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
@@ -50,7 +50,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             ? ScratchServices.SourceTaskOf(state, ns, source)
             : null;
 
-    /// <summary>Records the tasks' other volumes that the caller may not restore. A snapshot may need them.</summary>
+    /// <summary>Records which other volumes of the same tasks the caller may not restore with this one.</summary>
     public BackupRun WithSiblingLimits(BackupRun run, Func<string, bool> isForbidden)
     {
         if (state.Format < Formats.DataSafety)
@@ -62,10 +62,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     /// <summary>Uses the backup policy's restore command, with its author's permissions and not the caller's.</summary>
     public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? scratchModel)
     {
-        var policy = scratchModel is null ? null : _catalog.PolicyOf(ns, run.Source);
-        // A slot template can only be restored from a dump, whatever the source is.
-        if (options is { HasSource: false, HasRepository: false } || BackupPolicy.IsTemplate(name))
-            policy = _catalog.PolicyOf(ns, name) ?? _catalog.PolicyOf(ns, run.Source);
+        // The target's policy wins for its own backups, and for a slot template, which always needs a dump command.
+        var prefersTarget = options is { HasSource: false, HasRepository: false } || BackupPolicy.IsTemplate(name);
+        var sourcePolicy = prefersTarget || scratchModel is not null ? _catalog.PolicyOf(ns, run.Source) : null;
+        var policy = prefersTarget ? _catalog.PolicyOf(ns, name) ?? sourcePolicy : sourcePolicy;
         if (policy?.Settings is not { RestoreCommand.IsEmpty: false } stored)
             return run;
         var settings = run.Settings with
@@ -93,10 +93,27 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         var template = _catalog.BackupNameOf(ns, name);
         var isOneReplica = template != name;
-        var hasCommand = !run.Settings.Command.IsEmpty;
         // One replica with a source but no command is an ordinary restore of that volume.
         if (!BackupPolicy.IsTemplate(template) || (isOneReplica && options is { HasSource: true, HasCommand: false }))
             return null;
+        RequireDumpFor(template, isOneReplica, hasCommand: !run.Settings.Command.IsEmpty);
+        options.RequireFormat(Formats.DataSafety, "restores into a slot template");
+        var runs = _catalog.Runs[BackupPolicy.KeyOf(ns, template)];
+        if (runs.Any(other => other is { IsRestore: true, IsFinished: false }))
+            throw StorageException.InUse($"volume {template} is already being restored");
+        run = run with
+        {
+            Volume = template, Source = options.HasSource ? run.Source : template,
+            Replica = new() { Volume = isOneReplica ? name : "" },
+            NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
+        };
+        RequireUsableReplica(run, template, isOneReplica);
+        return run;
+    }
+
+    /// <param name="hasCommand">from the request or the policy; <c>options.HasCommand</c> is only the request's</param>
+    private void RequireDumpFor(string template, bool isOneReplica, bool hasCommand)
+    {
         var isExplicitDump = hasCommand && (options.HasSource || options.HasRepository);
         if (!isExplicitDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
             throw StorageException.Invalid(VolumeRefusals.TemplateProblem(state, ns, template));
@@ -105,23 +122,16 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (!hasCommand)
             throw StorageException.Invalid(
                 $"the backups of {template} are dumps: give the command that reads one (--command)");
-        options.RequireFormat(Formats.DataSafety, "restores into a slot template");
-        if (_catalog.Runs[BackupPolicy.KeyOf(ns, template)]
-            .Any(other => other is { IsRestore: true, IsFinished: false }))
-            throw StorageException.InUse($"volume {template} is already being restored");
-        run = run with
-        {
-            Volume = template, Source = options.HasSource ? run.Source : template,
-            Replica = new() { Volume = isOneReplica ? name : "" },
-            NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
-        };
-        // Only validates: a replica must be available, be the named one, and have a task that can run the command.
+    }
+
+    /// <summary>A replica must be available, be the named one, and have a task that can run the command.</summary>
+    private void RequireUsableReplica(BackupRun run, string template, bool isOneReplica)
+    {
         var assigned = new ReplicaRun(state, run).Assign();
         var copy = new ReplicaRun(state, assigned).RequireCopy();
         if (isOneReplica && copy.DisplayName != name)
             throw WholeServiceRefusal(template);
         CommandTargets.Find(state, run, copy);
-        return run;
     }
 
     /// <summary>A user who names one replica may not expect the others to lose their newer data.</summary>
@@ -132,7 +142,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
 
     /// <summary>
     /// If the volume is lost, or a node is named and no task is ready, the dump goes into an empty copy. Otherwise it
-    /// goes into a duplicate, so that a failure can be undone, or as the last resort into the running task.
+    /// goes into a duplicate of the files, so that a failure can be undone, or as a last resort into the running task.
     /// </summary>
     private BackupRun PlaceDump(BackupRun run)
     {
@@ -151,7 +161,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             : run;
     }
 
-    /// <summary>A replica passes the dump on to the others, so it must stay connected to them.</summary>
+    /// <summary>Never for a database replica: it must stay connected to the others, to pass the dump on.</summary>
     private bool CanDuplicate(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;

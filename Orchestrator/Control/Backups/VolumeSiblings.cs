@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Backups;
 /// Finds siblings: volumes that the same task writes to, and that are therefore backed up together. Specs count as well
 /// as tasks, so the result holds at zero replicas and for volumes that do not exist. Pure.
 /// </summary>
-/// <remarks>A copy is a volume's data on one node. Volume names have no namespace prefix.</remarks>
+/// <remarks>A copy is a volume on one node; it records its replicas (slots). Names have no namespace prefix.</remarks>
 public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -73,23 +73,26 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     /// <summary>The slots (replicas) whose spec mounts the volume, each with all its mounts.</summary>
     private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsOf(string volume)
     {
-        var name = EngineNames.Of(ns, volume);
-        // Guess slots from the numbers in the names: each may be .Task.Slot, or .Task.Ordinal, which is one less.
-        var slots = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => copy.Slots).Append(volume)
-            .SelectMany(text => Numbers().Matches(text))
-            .Select(number => int.Parse(number.ValueSpan, CultureInfo.InvariantCulture))
-            .SelectMany(number => new[] { number, number + 1 }).Append(1).Where(slot => slot > 0).Distinct().ToArray();
-        // If a mount's name does not depend on the slot, only slot 1 and the slots recorded in a copy count.
+        var (name, slots) = (EngineNames.Of(ns, volume), CandidateSlots(volume));
         return from service in Services
                from slot in slots
                let mounts = VolumeMounts.Of(service.Spec, service.Id, slot)
-               where mounts.Any(mount => mount.Name == name
-                   && (VolumeMounts.IsPerSlot(mount.Mount) || slot == 1 || IsRecorded(service, slot)))
+               where mounts.Any(mount => mount.Name == name && Counts(mount, service, slot))
                select (service, mounts);
 
-        bool IsRecorded(Service service, int slot) => BackupCatalog.ActiveCopies(state, ns, volume)
-            .Any(copy => copy.Slots.Contains($"{service.Spec.Name}.{slot}"));
+        // If a mount's name does not depend on the slot, only slot 1 and the slots recorded in a copy count.
+        bool Counts(VolumeMount mount, Service service, int slot) => VolumeMounts.IsPerSlot(mount.Mount) || slot == 1
+            || RecordedSlots(volume).Contains($"{service.Spec.Name}.{slot}");
     }
+
+    /// <summary>Slot 1, and each number in the names: it may be .Task.Slot, or .Task.Ordinal (one less).</summary>
+    private int[] CandidateSlots(string volume) => RecordedSlots(volume).Append(volume)
+        .SelectMany(text => Numbers().Matches(text))
+        .Select(number => int.Parse(number.ValueSpan, CultureInfo.InvariantCulture))
+        .SelectMany(number => new[] { number, number + 1 }).Append(1).Where(slot => slot > 0).Distinct().ToArray();
+
+    private IEnumerable<string> RecordedSlots(string volume) =>
+        BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => copy.Slots);
 
     [GeneratedRegex("[0-9]{1,9}")]
     private static partial Regex Numbers();

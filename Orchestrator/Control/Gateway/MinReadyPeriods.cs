@@ -18,7 +18,7 @@ public static class MinReadyPeriods
         service.UpdateStatus is { State: UpdateState.Updating } && revision == service.TemplateRevision
         && AppliesTo(service.Spec);
 
-    /// <summary>Only for a service with a domain, whose update order is left to swarmnet.</summary>
+    /// <summary>Only for a service that the HTTP gateway routes a domain to, and that sets no update order.</summary>
     public static bool AppliesTo(ServiceSpec spec) =>
         spec is { HasAutomaticOrder: true, Update: null or { Order: null } } && GatewayOptions.Domains.IsSet(spec);
 
@@ -33,8 +33,8 @@ public static class MinReadyPeriods
                 .Where(t => t.Desired <= TaskState.Complete && t.Status is { IsServing: true, AwaitsMinReady: false })
                 .Select(t => t.Revision),
         ]);
-        var isWaived = serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null;
-        return isWaived ? TimeSpan.Zero : LengthOf(service);
+        var prolongsOutage = serving.Count == 0 || task.StartsAfter is not null; // StartsAfter: the old one stops first
+        return prolongsOutage || serving.Contains(task.Revision) ? TimeSpan.Zero : LengthOf(service);
     }
 
     /// <summary>Whether old tasks keep running as fallbacks during the period. A leader before version 0.5 would stop
@@ -45,12 +45,9 @@ public static class MinReadyPeriods
 
     private static TimeSpan LengthOf(Service service)
     {
+        var monitor = service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
         // The period counts against the deadline, most of which must remain for the start.
-        TimeSpan[] limits =
-        [
-            Defaults.UpdateMonitor, service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor,
-            ServiceOptions.UpdateDeadline.Of(service.Spec) / 4,
-        ];
+        TimeSpan[] limits = [Defaults.UpdateMonitor, monitor, ServiceOptions.UpdateDeadline.Of(service.Spec) / 4];
         return limits.Min();
     }
 }

@@ -4,7 +4,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>A job's cron schedule.</summary>
 public sealed class JobSchedule
 {
     private const int FieldsWithSeconds = 6;

@@ -16,7 +16,6 @@ public static class PublishedPorts
     private const uint LastDynamic = 32_767;
 
     /// <param name="ports">with their assigned numbers, in spec order</param>
-    /// <param name="problem">the user-facing error</param>
     public static bool TryChoose(
         StateSnapshot state, Service desired, out ImmutableArray<PortConfig> ports,
         [NotNullWhen(false)] out string? problem)
@@ -45,7 +44,6 @@ public static class PublishedPorts
         return true;
     }
 
-    /// <summary>The first port of the service that is already taken.</summary>
     public static PortConflict? FindConflict(StateSnapshot state, Service desired)
     {
         state = state.Unscoped;

@@ -14,12 +14,13 @@ internal sealed class ReadyReplicas
         var slots = new HashSet<TaskSlot>();
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            if (task.Desired > TaskState.Complete && !IsDrainedWithData(state, task) && !IsBeingExcluded(state, task))
+            var isDesired = task.Desired <= TaskState.Complete; // later states mean "stop"
+            if (!isDesired && !IsDrainedWithData(state, task) && !IsBeingExcluded(state, task))
                 continue;
             slots.Add(task.SlotKey);
             // The status of a task on an unresponsive node may be outdated.
             if (!serves(task) || state.Node(task.NodeId!.Value) is not { IsReady: true })
-                IsInterruptedByHold |= task.Desired <= TaskState.Complete && VolumeHolds.Interrupts(state, task);
+                IsInterruptedByHold |= isDesired && VolumeHolds.Interrupts(state, task);
             else if (!_ready.TryAdd(task.SlotKey, [task]))
                 _ready[task.SlotKey].Add(task);
         }

@@ -7,7 +7,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// Decides which state changes make the scheduler retry pending tasks, like kube-scheduler's queueing hints. Retries
-/// are expensive, and most changes cannot help. TaskEnds also stands for any newly free address or port. Pure.
+/// are expensive, and most changes cannot help. TaskEnds also stands for any newly free address or port, and TaskPlaced
+/// for any change that may satisfy an affinity or a dependency. Pure.
 /// </summary>
 internal static class SchedulingEvents
 {
@@ -21,13 +22,13 @@ internal static class SchedulingEvents
         // A removed container releases its address, like a finished task.
         Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
         Table.Standalones => WakeEvents.TaskEnds | WakeEvents.TaskPlaced,
-        Table.GatewaySettings => WakeEvents.TaskEnds,
+        Table.GatewaySettings => WakeEvents.TaskEnds, // the gateway may have released a port
         Table.Volumes or Table.Placements => WakeEvents.Volumes,
         Table.Namespaces => QueueSettings.AreEqual(QueueOf(key, now), QueueOf(key, before))
             ? WakeEvents.None
             : WakeEvents.All,
         Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
-            ? WakeEvents.TaskEnds
+            ? WakeEvents.TaskEnds // an added subnet has free addresses
             : WakeEvents.None,
         _ => WakeEvents.None,
     };
@@ -67,19 +68,22 @@ internal static class SchedulingEvents
     {
         var events = WakeEvents.None;
         // The task may have been both assigned and finished since the previous snapshot.
-        if (!HoldsResources(task) && (HoldsResources(old) || (IsPending(old) && task is not { NodeId: null })))
+        var mayHaveHeldResources = HoldsResources(old) || (IsPending(old) && task is not { NodeId: null });
+        if (mayHaveHeldResources && !HoldsResources(task))
             events |= WakeEvents.TaskEnds;
-        // Dependent tasks are retried when this one is assigned, or otherwise stops being pending.
-        if ((task?.NodeId is not null && task.NodeId != old?.NodeId) || (IsPending(old) && !IsPending(task)))
+        // Dependent tasks wait while this one is pending. Those that use its network or volumes also wait while it is
+        // suspended, as for a backup.
+        var wasAssigned = task?.NodeId is not null && task.NodeId != old?.NodeId;
+        var wasResumed = old?.Suspension is not null && task?.Suspension is null;
+        if (wasAssigned || wasResumed || (IsPending(old) && !IsPending(task)))
             events |= WakeEvents.TaskPlaced;
-        // A task that uses this one's network or volumes is not placed while this one is suspended, as for a backup.
-        if (old?.Suspension is not null && task?.Suspension is null)
-            events |= WakeEvents.TaskPlaced;
-        if (task is not null && old is not null && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
-            || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old)))
-            events |= WakeEvents.Queues;
-        return events;
+        return ChangesQueueShare(task, old) ? events | WakeEvents.Queues : events;
     }
+
+    /// <summary>Capacity is set aside for a preempting task (nomination), or is about to be freed.</summary>
+    private static bool ChangesQueueShare(ServiceTask? task, ServiceTask? old) => task is not null && old is not null
+        && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
+            || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old));
 
     private static QueueSettings? QueueOf(ChangedKey key, StateSnapshot state) =>
         state.All(StoredKinds.Namespaces).GetValueOrDefault(key.Key)?.Queue;
@@ -106,15 +110,15 @@ internal static class SchedulingEvents
             events |= WakeEvents.NodeLabels;
         if (!current.Images.SequenceEqual(previous.Images) || !current.Plugins.SequenceEqual(previous.Plugins))
             events |= WakeEvents.NodeContent;
-        if (current.Networking != previous.Networking || node.Number != old.Number
-            || node.IsDown != old.IsDown)
+        if (current.Networking != previous.Networking || node.Number != old.Number || node.IsDown != old.IsDown)
             events |= WakeEvents.NodeNetworks;
-        if (node.Status.State != old.Status.State || node.Spec.Availability != old.Spec.Availability
-            || current.Volumes?.IsFromBackup != previous.Volumes?.IsFromBackup
-            || !(current.Volumes?.Volumes ?? []).SequenceEqual(previous.Volumes?.Volumes ?? []))
-            events |= WakeEvents.Volumes;
-        return events;
+        return VolumeAvailabilityDiffers(node, old) ? events | WakeEvents.Volumes : events;
     }
+
+    private static bool VolumeAvailabilityDiffers(Node node, Node old) =>
+        node.Status.State != old.Status.State || node.Spec.Availability != old.Spec.Availability
+        || node.Description.Volumes?.IsFromBackup != old.Description.Volumes?.IsFromBackup
+        || !(node.Description.Volumes?.Volumes ?? []).SequenceEqual(old.Description.Volumes?.Volumes ?? []);
 
     /// <summary>Whether a change to the node may affect its eligibility for tasks.</summary>
     public static bool MayChangeFit(Node node, Node old) =>

@@ -14,7 +14,8 @@ namespace Orchestrator.Control.Services;
 /// Derives the progress of a service's update or rollback from its tasks: which tasks must be replaced, which template
 /// a new task gets, and whether the update has failed or completed. No counters are stored: each slot's restart record
 /// carries its failure, so that a new leader reaches the same result. As in Swarm, a slot is one replica's position.
-/// A leaving task is due for replacement by its successor. A task with <c>Run</c> above 0 belongs to a job.
+/// A leaving task is due for replacement by its successor. A task with <c>Run</c> above 0 belongs to a job. Canaries
+/// are the first new tasks. The other slots wait for a promotion, by the user or by an analysis of the error rates.
 /// </summary>
 internal sealed class UpdateProgress
 {
@@ -38,13 +39,13 @@ internal sealed class UpdateProgress
     /// <summary>Why a global service's update waits: no node meets its new constraints. Otherwise null.</summary>
     private readonly string? _missingNode;
 
-    private readonly Dictionary<TaskId, bool> _misplaced = [];
+    private readonly Dictionary<TaskId, bool> _misplaced = []; // caches IsMisplaced
 
     /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
     private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
     private readonly bool _hasAllCanaries;
-    private readonly RolloutRetries? _retries;
-    private readonly FallbackTasks? _fallbacks;
+    private readonly RolloutRetries? _retries; // null unless failed tasks are retried, as for a Kubernetes workload
+    private readonly FallbackTasks? _fallbacks; // null unless old tasks stay during the new ones' minReadySeconds
 
     /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
     private readonly HashSet<TaskSlot>? _slotsDuringRetry;
@@ -76,16 +77,21 @@ internal sealed class UpdateProgress
             _slotsDuringRetry = [.. NewSlots().Select(task => task.SlotKey)];
         if (!CanaryAnalysis.Applies(service))
             return;
-        _canaries = plan.Active.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.SlotKey);
+        _canaries = plan.Active.Where(HasNewTemplate).ToLookup(task => task.SlotKey);
         _hasAllCanaries = CanariesLeft <= 0;
     }
 
     public UpdatePolicy Policy { get; }
 
-    /// <summary>The number of slots that may be replaced at a time.</summary>
     public int Parallelism => Policy.Parallelism is 0 or > int.MaxValue ? int.MaxValue : (int)Policy.Parallelism;
 
     private TimeSpan Monitor => Policy.Monitor ?? Defaults.UpdateMonitor;
+
+    private TimeSpan Deadline => ServiceOptions.UpdateDeadline.Of(_service.Spec);
+
+    private bool IsWaiting => _isOnHold || _slotsDuringRetry is not null; // for a job, a node or a retried slot
+
+    private bool HasNewTemplate(ServiceTask task) => task.Revision == _service.TemplateRevision;
 
     /// <summary>The task is desired to run, but must be replaced: with the new template, or on another node.</summary>
     public bool IsLeaving(ServiceTask task) => CauseOf(task) is not null;
@@ -113,10 +119,7 @@ internal sealed class UpdateProgress
         return isMisplaced;
     }
 
-    /// <summary>
-    /// The update must replace the task now. Never true for a job's task, while the update is paused, or if the task
-    /// is pinned to a node that cannot run its replacement.
-    /// </summary>
+    /// <summary>The update must replace the task now: it has an old template, and nothing halts its slot.</summary>
     public bool IsOutdated(ServiceTask task)
     {
         var isHalted = _status is { IsPaused: true } || _isOnHold;
@@ -161,7 +164,6 @@ internal sealed class UpdateProgress
     public bool IsSingleWriter(ServiceTask task) =>
         WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
 
-    /// <summary>The task must stop before its replacement starts.</summary>
     public bool StopsFirst(ServiceTask leaving)
     {
         if (ExclusiveServices.IsOnePerSlot(_service.Spec) || ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(leaving))
@@ -194,14 +196,15 @@ internal sealed class UpdateProgress
     /// </summary>
     public TaskSlot SlotOf(ServiceTask task)
     {
-        var isCanary = KeepsOldTasks && task.Revision == _service.TemplateRevision
+        // After the update has failed, a canary counts only while it runs and is not being evicted.
+        var isCanary = KeepsOldTasks && HasNewTemplate(task)
             && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null });
         var isBesideOldTask = isCanary && _plan.Active
             .Any(other => other.SlotKey == task.SlotKey && CanRunBesideCanary(other) && !IsOutdated(other));
         return isBesideOldTask ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey;
     }
 
-    /// <summary>Of two tasks in a slot, one with the pre-update template is kept: it is known to work.</summary>
+    /// <summary>Of two tasks in a slot, the pre-update one is kept while the new template is being tested.</summary>
     public bool IsKnownGood(ServiceTask task) =>
         _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
         && (MinReadyPeriods.AppliesTo(_service.Spec)
@@ -212,22 +215,32 @@ internal sealed class UpdateProgress
         && CanarySplit.IsRequested(_service.Spec) && !ExclusiveServices.IsOnePerSlot(_service.Spec)
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
-    /// <summary>
-    /// The template revision for a task's replacement, or for a new slot (null). Jobs and the strategy OnDelete come
-    /// first: they have no rolling update. An update that waits, is paused or has canaries must not spread, so new
-    /// slots get the previous template and other slots keep theirs. In a pause, failed slots get the previous one too.
-    /// </summary>
-    public ulong TemplateFor(ServiceTask? replaced) => _status switch
+    /// <summary>The template revision for a task's replacement, or for a new slot (null).</summary>
+    public ulong TemplateFor(ServiceTask? replaced)
     {
-        _ when replaced is { Run: > 0 } =>
-            _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision,
-        _ when replaced is not null && WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Includes(replaced)
-            && !HasFailedNow(replaced) => IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision,
-        { From: { } before } when _isOnHold || _slotsDuringRetry is not null => replaced?.Revision ?? before,
-        { State: UpdateState.Paused, From: { } before } when replaced is null || HasFailedNow(replaced) => before,
-        { State: UpdateState.Updating, Canary: > 0, From: { } before } when replaced is null => before,
-        { State: UpdateState.Updating, Canary: > 0 } when replaced is not null => replaced.Revision,
-        { IsPaused: true } when replaced is not null => replaced.Revision,
+        if (replaced is null)
+            return TemplateOfNewSlot();
+        // Jobs and Kubernetes' OnDelete strategy come first, because they have no rolling update.
+        if (replaced.Run > 0)
+            return _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision;
+        if (WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Includes(replaced) && !HasFailedNow(replaced))
+            return IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision;
+        return TemplateOfReplacement(replaced);
+    }
+
+    /// <summary>An update that waits, is paused or has canaries must not spread to new slots.</summary>
+    private ulong TemplateOfNewSlot()
+    {
+        var isPausedOrCanary = _status is { State: UpdateState.Paused } or { State: UpdateState.Updating, Canary: > 0 };
+        return _status?.From is { } previous && (IsWaiting || isPausedOrCanary) ? previous : _service.TemplateRevision;
+    }
+
+    /// <summary>Such an update changes no slot's template either, except that a pause reverts failed slots.</summary>
+    private ulong TemplateOfReplacement(ServiceTask replaced) => _status switch
+    {
+        { From: not null } when IsWaiting => replaced.Revision,
+        { State: UpdateState.Paused, From: { } previous } when HasFailedNow(replaced) => previous,
+        { IsPaused: true } or { State: UpdateState.Updating, Canary: > 0 } => replaced.Revision,
         _ => _service.TemplateRevision,
     };
 
@@ -238,19 +251,21 @@ internal sealed class UpdateProgress
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>
         IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
 
-    /// <summary>In an ordered start (as in a StatefulSet) it waits for lower slots, which must not await it.</summary>
+    /// <summary>As in a StatefulSet, the task waits for lower slots, whose updates must not wait for it.</summary>
     public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
 
     /// <summary>The update of the task's slot is still in progress, and counts against the parallelism.</summary>
     public bool IsUpdating(ServiceTask task)
     {
-        if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
+        if (!HasNewTemplate(task) || FailureAt(task) is not null
             || Restarts.IsFinal(_plan.State, task) || AwaitsTurn(task))
-            return false;
-        if (!task.Status.IsServing || _retries?.MustStabilize(task) == true)
-            return true;
-        if (_fallbacks?.AllowsNextSlot(task.SlotKey) == false)
-            return true;
+            return false; // waiting for this slot would not advance the update
+        var isStarting = !task.Status.IsServing || _retries?.MustStabilize(task) == true;
+        return isStarting || _fallbacks?.AllowsNextSlot(task.SlotKey) == false || IsInUpdateDelay(task);
+    }
+
+    private bool IsInUpdateDelay(ServiceTask task)
+    {
         var needsMinRunTime = Policy.Delay < MinRunTime && _fallbacks is null && !HasMetMinRunTime;
         var delay = needsMinRunTime ? MinRunTime : Policy.Delay;
         return IsNew(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
@@ -258,16 +273,17 @@ internal sealed class UpdateProgress
 
     /// <summary>A new task has run long enough, or no update runs, or the monitor period is shorter.</summary>
     private bool HasMetMinRunTime => _hasMetMinRunTime ??= _status is not { State: UpdateState.Updating }
-        || Monitor < MinRunTime || _plan.Active.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
-            && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now);
+        || Monitor < MinRunTime || _plan.Active.Any(HasServedMinRunTime);
 
-    private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
-        && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
+    private bool HasServedMinRunTime(ServiceTask task) =>
+        IsNew(task) && HasNewTemplate(task) && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now;
+
+    private bool HasFailedNow(ServiceTask task) =>
+        HasNewTemplate(task) && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
 
     /// <summary>The update has failed, and its task does not run. The slot returns to the previous template.</summary>
     public bool IsAbandonedTask(ServiceTask task) =>
-        _status is { State: UpdateState.Paused, HasFailed: true, From: not null }
-        && task.Revision == _service.TemplateRevision
+        _status is { State: UpdateState.Paused, HasFailed: true, From: not null } && HasNewTemplate(task)
         && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
         && !_plan.Active.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey);
 
@@ -279,11 +295,11 @@ internal sealed class UpdateProgress
     /// <summary>When this task, or an earlier task of the update in its slot, failed; null if none did.</summary>
     public DateTimeOffset? FailureAt(ServiceTask task)
     {
-        if (_startedAt is null || task.Revision != _service.TemplateRevision)
+        if (_startedAt is null || !HasNewTemplate(task))
             return null;
         if (_retries?.FirstFailure(task) is { } first)
-            return _retries.IsExhausted(task, first) ? first : null;
-        // A task that was created before the update was resumed is waited for as well.
+            return _retries.IsExhausted(task, first) ? first : null; // counts only once the retries are used up
+        // A task from before the update was resumed counts too, unless it has already ended.
         if ((IsNew(task) || !task.Status.State.IsTerminal()) && HasFailed(task))
             return task.Meta.UpdatedAt;
         return task.Restart?.UpdateFailedAt is { } before && before >= _startedAt ? before : null;
@@ -298,45 +314,47 @@ internal sealed class UpdateProgress
         if (_startedAt is null || Policy.FailureAction == FailureAction.Continue || FailureReason() is not { } reason)
             return [];
         if (_status!.State == UpdateState.RollbackStarted)
-        {
-            var pausedRollback = _status.WithMessage($"rollback paused {reason}");
-            return [SetStatus(pausedRollback with { State = UpdateState.RollbackPaused })];
-        }
-        if (Policy.FailureAction == FailureAction.Rollback)
-        {
-            var rollback = Revisions.RollBack(_plan.State, _service, $"update rolled back {reason}", _plan.Now);
-            if (!rollback.IsEmpty)
-                return rollback;
-        }
+            return [SetStatus(
+                _status.WithMessage($"rollback paused {reason}") with { State = UpdateState.RollbackPaused })];
+        if (Policy.FailureAction == FailureAction.Rollback
+            && Revisions.RollBack(_plan.State, _service, $"update rolled back {reason}", _plan.Now) is [_, ..] changes)
+            return changes;
         var paused = _status.WithMessage($"update paused {reason}");
         return [SetStatus(paused with { State = UpdateState.Paused, HasFailed = true })];
     }
 
-    /// <returns>null unless the update has failed</returns>
-    private string? FailureReason()
+    /// <returns>null unless the update has failed; a lack of nodes comes first, as it makes tasks fail too</returns>
+    private string? FailureReason() => PlacementFailure() ?? TaskFailure() ?? PeerFailure();
+
+    private string? PlacementFailure()
     {
-        if (_missingNode is not null
-            && _plan.IsDue(_startedAt!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
+        if (_missingNode is not null && _plan.IsDue(_startedAt!.Value + Deadline))
             return $"because {_missingNode}";
-        if (_status!.State == UpdateState.Updating && _plan.Active.Any(HasLostItsPredecessor)
-            && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec)))
-            return "because a task has ended, and no node meets the new constraints";
-        var failed = FailedTasks();
-        if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status.Slots)
-        {
-            var lastFailed = LastFailed(failed);
-            // Database cluster members that reject peers with other settings never become ready one at a time.
-            var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
-                && !DatabasePeers.OthersOf(_plan.State, _service).IsEmpty;
-            return $"due to failure or early termination of task {lastFailed.Id}{Reason(lastFailed)}"
-                + (mayNeedPeers ? $". {UpdateTogether}" : "");
-        }
-        if (_status.State == UpdateState.Updating && Policy.Parallelism > 0
-            && PeerOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value) is { } peer
-            && _plan.Active.Any(task => task.Status.IsServing && !_upToDate.Includes(task)))
-            return $"due to failure of the update of {peer.Spec.Name}, which has the same image. {UpdateTogether}";
-        return null;
+        var hasLostReplica = _status!.State == UpdateState.Updating && _plan.Active.Any(HasLostItsPredecessor);
+        return hasLostReplica && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec))
+            ? "because a task has ended, and no node meets the new constraints"
+            : null;
     }
+
+    private string? TaskFailure()
+    {
+        var failed = FailedTasks();
+        if (!(failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status!.Slots))
+            return null;
+        var lastFailed = LastFailed(failed);
+        // Database cluster members that reject peers with other settings never become ready one at a time.
+        var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
+            && !DatabasePeers.OthersOf(_plan.State, _service).IsEmpty;
+        return $"due to failure or early termination of task {lastFailed.Id}{Reason(lastFailed)}"
+            + (mayNeedPeers ? $". {UpdateTogether}" : "");
+    }
+
+    /// <summary>An update broke another member of the same database, and would probably break this one too.</summary>
+    private string? PeerFailure() => _status!.State == UpdateState.Updating && Policy.Parallelism > 0
+        && PeerOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value) is { } peer
+        && _plan.Active.Any(task => task.Status.IsServing && !_upToDate.Includes(task))
+            ? $"due to failure of the update of {peer.Spec.Name}, which has the same image. {UpdateTogether}"
+            : null;
 
     /// <summary>The new task finds no node, and its predecessor has ended. Only a failed update restores it.</summary>
     private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.FitsNoNode(task) && _upToDate.Includes(task)
@@ -374,29 +392,20 @@ internal sealed class UpdateProgress
 
     private int SlotCount => _plan.Active.DistinctBy(task => task.SlotKey).Count();
 
-    /// <summary>Includes the canaries from before a resumption, which would otherwise add to their number.</summary>
-    private List<ServiceTask> NewSlots() => _startedAt is null ? [] : [.. _plan.Active
-        .Where(task => task.Revision == _service.TemplateRevision).DistinctBy(task => task.SlotKey)];
+    /// <summary>One task for each slot with the new template, so earlier canaries count after a resumption.</summary>
+    private List<ServiceTask> NewSlots() =>
+        _startedAt is null ? [] : [.. _plan.Active.Where(HasNewTemplate).DistinctBy(task => task.SlotKey)];
 
     /// <summary>The change that completes the update, or pauses it for promotion; null if neither is due.</summary>
     public Change? CompletionChange()
     {
-        if (_status is not { IsInProgress: true })
+        if (_status is not { IsInProgress: true } || IsCompletionBlocked())
             return null;
-        if (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0)
-            return null; // the analysis promotes or rolls back
-        if (_retries is { IsRetrying: true } || _missingNode is not null)
-            return null;
-        if (_status.Canary == 0 && _plan.Active.Any(IsExcludedByUpdate))
-            return null; // a global task must first leave a node that the new spec excludes
         var isUnverified = _plan.State.AwaitsVerification(_service); // scaled to zero: the template has not run
         if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
             return null; // the autoscaler starts a task
-        // If the policy tolerates failures, slots whose new task has failed do not delay the completion.
         var failed = FailedTasks();
-        var stuck = Successors().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
-            .Select(task => task.SlotKey).ToHashSet();
-        if (_plan.Active.Any(task => IsUnfinished(task) && !stuck.Contains(task.SlotKey)))
+        if (HasUnfinishedSlot(failed))
             return AreCanariesReady() ? SetStatus(AwaitingPromotion(_status)) : null;
         var monitorEnd = _plan.Active.Where(IsNew).Max(task => task.RunningSince) + Monitor;
         if (monitorEnd is { } until && !_plan.IsDue(until))
@@ -406,6 +415,19 @@ internal sealed class UpdateProgress
             State = _status.State == UpdateState.Updating ? UpdateState.Completed : UpdateState.RollbackCompleted,
             CompletedAt = _plan.Now,
         });
+    }
+
+    private bool IsCompletionBlocked() =>
+        (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0) // the analysis promotes or rolls back
+        || _retries is { IsRetrying: true } || _missingNode is not null
+        || (_status!.Canary == 0 && _plan.Active.Any(IsExcludedByUpdate));
+
+    /// <summary>If the policy tolerates failures, slots whose new task has failed do not delay completion.</summary>
+    private bool HasUnfinishedSlot(ServiceTask[] failed)
+    {
+        var stuck = Successors().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
+            .Select(task => task.SlotKey).ToHashSet();
+        return _plan.Active.Any(task => IsUnfinished(task) && !stuck.Contains(task.SlotKey));
     }
 
     private UpdateStatus AwaitingPromotion(UpdateStatus status)
@@ -432,11 +454,11 @@ internal sealed class UpdateProgress
             : $"{done}, but {failed.Length} of its tasks failed, the last one{Reason(LastFailed(failed))}");
     }
 
+    /// <summary>A global task on a node that its own spec allows, but that it must leave under the new spec.</summary>
     private bool IsExcludedByUpdate(ServiceTask task) =>
         GlobalTasks.ExclusionOf(_plan.State, task, _service.Spec) is not null
         && PlacementFit.Allows(_plan.State.Node(task.PinnedNode!.Value)!, _plan.State.SpecOf(task));
 
-    /// <summary>The task was created after the update began.</summary>
     private bool IsNew(ServiceTask task) => _startedAt is { } began && task.Meta.CreatedAt >= began;
 
     /// <summary>The task ended or restarted within the monitor period, or missed the deadline to be ready.</summary>
@@ -448,18 +470,23 @@ internal sealed class UpdateProgress
         // A pod that restarts in place never ends.
         if (task is { Status.Restarts: > 0, Suspension: null } && !hasOutlastedMonitor)
             return true;
-        if (task.Status.State.IsTerminal())
-            return TaskEnds.CountsAsFailure(task) && !hasOutlastedMonitor
-                && !(task.Status.State == TaskState.Complete && Restarts.IsFinal(_plan.State, task));
+        if (!task.Status.State.IsTerminal())
+            return HasMissedDeadline(task);
+        var hasCompletedForGood = task.Status.State == TaskState.Complete && Restarts.IsFinal(_plan.State, task);
+        return TaskEnds.CountsAsFailure(task) && !hasOutlastedMonitor && !hasCompletedForGood;
+    }
+
+    private bool HasMissedDeadline(ServiceTask task)
+    {
         // A prepared task may start only after its predecessor has stopped, so it fails only if that takes too long.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return _stopping.Value.TryGetValue(task.SlotKey, out var former) && _plan.IsDue(former.Meta.UpdatedAt
-                + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
-                + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+            return _stopping.Value.TryGetValue(task.SlotKey, out var old) && _plan.IsDue(StopDueAt(old) + Deadline);
         var start = UnreadySince(task);
-        return _plan.IsDue(
-            (start > _startedAt ? start : _startedAt!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+        return _plan.IsDue((start > _startedAt ? start : _startedAt!.Value) + Deadline);
     }
+
+    private DateTimeOffset StopDueAt(ServiceTask stopping) => stopping.Meta.UpdatedAt
+        + (_plan.State.SpecOf(stopping).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod);
 
     /// <summary>The start of the task's deadline. Restart delays and waits for lower slots do not count.</summary>
     private DateTimeOffset UnreadySince(ServiceTask task)

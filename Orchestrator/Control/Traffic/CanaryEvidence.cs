@@ -11,7 +11,7 @@ internal readonly record struct CanarySample(AttemptTally Canary, AttemptTally O
         new(Canary.Plus(canary), Old.Plus(old), FailingPolls + (canary.Failures > 0 ? 1 : 0));
 }
 
-/// <summary>Metrics for an update's canary analysis since the given time. A new leader starts again. Pure.</summary>
+/// <summary>Metrics that compare an update's canary with the old revision. A new leader starts again. Pure.</summary>
 public sealed record CanaryEvidence(DateTimeOffset Since)
 {
     /// <summary>A task without a readiness probe refuses connections until it listens.</summary>
@@ -46,10 +46,7 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     {
         var (tasks, revision) = (CanaryAnalysis.TasksOf(state, service), service.TemplateRevision);
         var canaries = tasks.FindAll(task => task.Revision == revision);
-        var oldRevision = BaselineRevision(service, tasks);
-        // Counting starts when every canary has warmed up, and is postponed while none serves.
-        var countsFrom = canaries.Select(task => task.RunningSince + WarmUp).Append(CountsFrom)
-            .Append(canaries.Exists(task => task.Status.IsServing) ? null : at).Max()!.Value;
+        var (oldRevision, countsFrom) = (BaselineRevision(service, tasks), StartOfCounting(canaries, at));
         var (canary, old, totals) = (default(AttemptTally), default(AttemptTally), Totals.ToBuilder());
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
@@ -69,6 +66,11 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
             Totals = totals.ToImmutable(),
         };
     }
+
+    /// <summary>Counting starts when every canary has warmed up, and is postponed while none serves.</summary>
+    private DateTimeOffset StartOfCounting(List<ServiceTask> canaries, DateTimeOffset pollStart) => canaries
+        .Select(task => task.RunningSince + WarmUp).Append(CountsFrom)
+        .Append(canaries.Exists(task => task.Status.IsServing) ? null : pollStart).Max()!.Value;
 
     /// <summary>Prefers the pre-update revision: a superseded update's canaries are no valid baseline.</summary>
     private static ulong? BaselineRevision(Service service, List<ServiceTask> tasks)

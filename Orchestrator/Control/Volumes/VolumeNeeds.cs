@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Decides which volumes are in use, and so must not be deleted. A copy is a local volume on one node, with one row in
-/// the state. It is bound if all tasks use it, stale if it was replaced, and held during a backup, restore or move.
-/// A slot is a replica's number. Pure; a part of <see cref="InUse"/>.
+/// the state. It is active if tasks may use it, bound if it is the only one that they use, stale once replaced, and
+/// held during a backup, restore or move. A slot is a replica's number. Pure; a part of <see cref="InUse"/>.
 /// </summary>
 public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
@@ -26,7 +26,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         select (mount.Name, use.Service)).DistinctBy(use => (use.Name, use.Service.Id))
         .ToLookup(use => use.Name, use => use.Service);
 
-    /// <summary>The slots that have data, by qualified service name.</summary>
+    /// <summary>The slots that have data, by qualified service name. A copy records them as <c>db.1</c>.</summary>
     private ILookup<string, int> RecordedSlots => field ??= (
         from copy in state.Volumes.Values
         from slot in copy.Slots
@@ -44,7 +44,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     {
         if (VolumeHolds.ReasonOf(copy) is { } hold)
             return $"{hold}: wait until that has finished, or cancel it";
-        if (copy is { IsStale: true, IsIncomplete: false })
+        if (copy is { IsStale: true, IsIncomplete: false }) // an incomplete copy has no usable data
             return RefusalForInactive(copy.Name, isUntracked: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
             ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
@@ -59,14 +59,17 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         if (PendingReports.IsAwaited(node))
             return PendingReports.WaitMessage(node);
         var row = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
-        if (row is { IsActive: true } or { Hold: not null })
-            return RefusalFor(row);
-        var found = node.Description.Volumes?.Find(engineName);
-        var name = row?.Name ?? found?.CopyOf ?? engineName;
-        var isUntracked = row is null
-            ? found is { Id.Length: > 0 } or { Identity: not null }
-            : VolumeReference.To(row).HasBecomeCurrent(found);
-        if (state.Volumes.StartingWith($"{name}/").Any())
+        return row is { IsActive: true } or { Hold: not null } ? RefusalFor(row) : RefusalByName(node, engineName, row);
+    }
+
+    /// <summary>Without an active row, the node's report tells which volume this is, and whether it is newer.</summary>
+    private string? RefusalByName(Node node, string engineName, Volume? row)
+    {
+        var reported = node.Description.Volumes?.Find(engineName);
+        var name = row?.Name ?? reported?.CopyOf ?? engineName;
+        var isManaged = reported is { Id.Length: > 0 } or { Identity: not null };
+        var isUntracked = row is null ? isManaged : VolumeReference.To(row).HasBecomeCurrent(reported);
+        if (CopiesOf(name).Any())
             return RefusalForInactive(name, isUntracked);
         return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: "
@@ -78,13 +81,14 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     /// <param name="isUntracked">the copy may be newer than the state knows, as after a cluster restore</param>
     private string? RefusalForInactive(string name, bool isUntracked)
     {
-        var mayBeNewest = isUntracked
-            || state.Volumes.StartingWith($"{name}/").Any(row => row.Value.IsActive && IsUnavailable(row.Value));
+        var mayBeNewest = isUntracked || CopiesOf(name).Any(copy => copy.IsActive && IsUnavailable(copy));
         return mayBeNewest && ByName[name].FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}, and this copy may "
                 + "have its newest available data: see swarmnet doctor"
             : null;
     }
+
+    private IEnumerable<Volume> CopiesOf(string name) => state.Volumes.StartingWith($"{name}/").Select(r => r.Value);
 
     private bool IsUnavailable(Volume copy) =>
         state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)

@@ -3,13 +3,13 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Images;
 
 /// <summary>
-/// A service's pinned image, which a node requests from its peers because it cannot pull it. An engine's export lacks
-/// the manifest that the digest identifies, so a copy cannot be verified. It therefore serves only this service.
+/// A service's image, pinned to a digest, that a node cannot pull and so copies from other nodes. <c>docker save</c>
+/// omits the manifest that the digest identifies, so a copy cannot be verified. Only this service may therefore use it.
 /// </summary>
 /// <param name="Image">the reference as written in the spec</param>
 public sealed record PeerImage(ServiceId Service, string Image)
 {
-    /// <summary>The label of nodes that exchange such copies, and isolate the layers of private images.</summary>
+    /// <summary>The label of nodes that exchange copies, and isolate the layers of each namespace's images.</summary>
     public const string SupportLabel = PushedImage.LabelPrefix + "peers";
 
     private const string RequestPrefix = PushedImage.LabelPrefix + "requested.";

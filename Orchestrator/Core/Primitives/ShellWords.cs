@@ -5,7 +5,6 @@ namespace Orchestrator.Core.Primitives;
 /// <summary>Splits a command line as a shell would, without expanding anything: quotes and backslashes only.</summary>
 public static class ShellWords
 {
-    /// <summary>The text as one word of a command line; quoted only if necessary.</summary>
     public static string Quote(string word) =>
         word.Length > 0 && word.All(c => char.IsAsciiLetterOrDigit(c) || c is '/' or '.' or '_' or '-')
             ? word

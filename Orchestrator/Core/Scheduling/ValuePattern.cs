@@ -6,18 +6,13 @@ namespace Orchestrator.Core.Scheduling;
 /// <summary>Matches a value: exactly, by glob (<c>*</c>), by <c>/regular expression/</c>, or by IP network.</summary>
 public abstract class ValuePattern
 {
-    /// <summary>
-    /// The timeout per value; matching takes linear time. It is generous because a timeout on a busy host would
-    /// change a placement decision.
-    /// </summary>
+    /// <summary>Per value. Matching is linear, but a tight timeout could change a placement on a busy host.</summary>
     private static readonly TimeSpan RegexTimeout = TimeSpan.FromSeconds(1);
 
     public abstract bool Matches(string value);
 
-    /// <summary>Neither a glob nor a regular expression.</summary>
     public static bool IsLiteral(string text) => !IsRegex(text) && !text.Contains('*');
 
-    /// <param name="expression">the containing expression, for error messages</param>
     /// <exception cref="ExpressionException">the regular expression is invalid or not linear-time</exception>
     public static ValuePattern Parse(Expression expression, ExpressionValue value, bool ignoresCase)
     {

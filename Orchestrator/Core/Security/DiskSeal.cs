@@ -7,11 +7,9 @@ namespace Orchestrator.Core.Security;
 /// <summary>
 /// Autolock on one host. A disk key encrypts the files that hold keys and credentials, and the key file holds the disk
 /// key, encrypted with the unlock key. Without autolock there is no key file, and bytes pass through unchanged.
-/// </summary>
-/// <remarks>
 /// Replacing the key file is the one atomic step of enabling, disabling and rotating. The other files are readable in
 /// both forms and are converted afterwards, or at the next start. The key file is: state, disk key, SHA-256 of both.
-/// </remarks>
+/// </summary>
 /// <param name="files">paths of the protected files, which need not exist</param>
 public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
 {

@@ -3,10 +3,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// The node's identity on disk: <c>certificates/{node.crt,node.key,ca.crt}</c>. The three are replaced together by
-/// renaming whole directories, so that a crash at any moment leaves the old identity or the new one.
-/// </summary>
+/// <summary>The node's certificate, key and CA on disk. Directory renames replace all three, crash-safely.</summary>
 /// <param name="dataDirectory">the daemon's own directory; exists already</param>
 /// <param name="seal">encrypts the key while autolock is on</param>
 public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = null)

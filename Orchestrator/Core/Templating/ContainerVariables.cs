@@ -60,10 +60,10 @@ public sealed class ContainerVariables
     {
         var (command, args) = (Expand(container.Command, "the command"), Expand(container.Args, "the arguments"));
         RejectSecretProgram(container.Command is [""] ? args : command);
+        var redacted = _values.Where(pair => pair.Value.IsSecret || _fromSources.Contains(pair.Key));
         var hidden = new HiddenValues
         {
-            Variables =
-                [.. _values.Where(pair => pair.Value.IsSecret || _fromSources.Contains(pair.Key)).Select(pair => pair.Key)],
+            Variables = [.. redacted.Select(pair => pair.Key)],
             Command = SecretsIn(command),
             Args = SecretsIn(args),
             InProbes = probes.Select(ExpandProbe).ToList().Exists(probe => probe.Any(arg => arg.IsSecret)),
@@ -124,13 +124,13 @@ public sealed class ContainerVariables
             {
                 var end = text.IndexOf(')', i);
                 var value = _values.GetValueOrDefault(text[(i + 2)..end]);
-                result.Append(value.Text ?? text[i..(end + 1)]);
+                result.Append(value.Text ?? text[i..(end + 1)]); // an unknown name stays as written
                 (isSecret, i) = (isSecret || value.IsSecret, end);
             }
             else
             {
                 result.Append(text[i]);
-                i += text.AsSpan(i).StartsWith("$$") ? 1 : 0;
+                i += text.AsSpan(i).StartsWith("$$") ? 1 : 0; // $$ is an escaped $
             }
             if (result.Length > MaxBytes)
                 throw TooLarge(subject);

@@ -6,7 +6,6 @@ using Orchestrator.NodeAgent.Clustering;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Sends this host's join and leave requests to the managers.</summary>
 internal static class ClusterJoin
 {
     /// <summary>The total for all managers.</summary>

@@ -77,7 +77,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await SendRemovedAsync(ct);
     }
 
-    /// <summary>A separate method, so that a waiting session does not keep an old state in memory.</summary>
+    /// <summary>Sends routes, files and tokens before tasks. Separate, so no idle session retains a state.</summary>
     /// <param name="table">a state snapshot with its routes; one source, so a node knows its tasks' networks</param>
     private async Task SendStateAsync(RouteTable table, SessionSecrets secrets, CancellationToken ct)
     {
@@ -121,6 +121,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     {
         var (state, description) = (context.State, Description);
         var row = state.Node(session.Node);
+        // The number identifies the node in overlay networks. Numbers are allocated one node at a time.
         var needsNumber = row is { Number: 0 } && description.Networking is not null
             && state.Format >= Formats.Networks;
         // Most wake-ups do not concern the stored node.
@@ -139,7 +140,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         Node? MarkConnected(Node node)
         {
             var next = NodeChanges.Connected(node, description, AddressOf(node), context.Dispatch.Now, context.State);
-            var tls = state.Format >= Formats.Teams ? session.Hello?.Tls : null;
+            var tls = state.Format >= Formats.Teams ? session.Hello?.Tls : null; // the format that added CA rotation
             var isSame = tls is null || node.Tls is null ? tls == node.Tls : Canonical.Same(tls, node.Tls);
             return isSame ? next : (next ?? node) with { Tls = tls };
         }
@@ -161,7 +162,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await SendAsync(settings, ct);
     }
 
-    /// <summary>Skips version 0.1, which cannot parse it. Held task stops wait for nodes to apply routes.</summary>
+    /// <summary>Skips version 0.1, which cannot parse it. Task stops are delayed until nodes apply routes.</summary>
     private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
     {
         if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)

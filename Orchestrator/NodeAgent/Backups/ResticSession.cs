@@ -5,10 +5,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Backups;
 
-/// <summary>
-/// Runs one backup or restore operation for the leader, over a stream. The operation is cancelled when the stream ends,
-/// or when the leader sends no frame within the heartbeat timeout (<see cref="ResticStreamRequest.Lease"/>).
-/// </summary>
+/// <summary>Runs a backup or restore for the leader. Cancelled if its stream ends or its heartbeats stop.</summary>
 internal sealed class ResticSession(
     ResticStreamRequest request, NodeStream stream, IVolumeRuntime? volumes, TimeProvider time) : IDisposable
 {
@@ -149,7 +146,7 @@ internal sealed class ResticSession(
         await RequireNotWipedAsync(ct);
     }
 
-    /// <summary>Fails if the volume was wiped and filled again since it last had data.</summary>
+    /// <summary>Fails if all files were deleted and recreated since the volume last had data: it was wiped.</summary>
     private async Task RequireNotWipedAsync(CancellationToken ct)
     {
         if (request.HadDataAt is not { } since || volumes is null)

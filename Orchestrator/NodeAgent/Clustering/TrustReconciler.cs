@@ -23,7 +23,7 @@ internal sealed partial class TrustReconciler(
     private volatile string _issuer = "";
     private int _failedCatchUps;
 
-    /// <summary>Applies the settings of a live session. Stored settings may name a CA that was replaced.</summary>
+    /// <summary>Call only with the settings of a live session: stored ones may name a CA that was replaced.</summary>
     public void SetDesired(TrustSettings? settings)
     {
         _desired = settings;
@@ -31,10 +31,7 @@ internal sealed partial class TrustReconciler(
         _settingsChanged.Set();
     }
 
-    /// <summary>
-    /// A session failed. A manager that rejects this node's certificate only closes the connection, so during a
-    /// rotation any broken connection is a reason to check.
-    /// </summary>
+    /// <summary>A manager rejects a certificate by just disconnecting, so in a rotation that prompts a check.</summary>
     public void SessionFailed(Exception error)
     {
         var problem = PeerException.FindIn(error)?.Problem;
@@ -107,7 +104,7 @@ internal sealed partial class TrustReconciler(
     {
         var (identity, desired) = (agent.Identity.Current, _desired);
         if (desired is not null && !IsApplied(desired) && !agent.Options.MayTrust(desired.Roots))
-            return false;
+            return false; // retried until the daemon allows these roots
         try
         {
             if (desired is not null && !HasRoots(identity, desired))

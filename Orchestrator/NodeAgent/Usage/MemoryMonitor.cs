@@ -1,6 +1,5 @@
 namespace Orchestrator.NodeAgent.Usage;
 
-/// <summary>Decides from the host's available memory whether the node is under memory pressure.</summary>
 internal sealed class MemoryMonitor(FreeSpaceThreshold threshold)
 {
     /// <summary>The pressure ends after memory has stayed this far above the threshold for the recovery time.</summary>

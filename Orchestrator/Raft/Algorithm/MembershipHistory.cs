@@ -1,9 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>
-/// Tracks the effective membership, which is the latest in the log whether committed or not, and the earlier ones to
-/// revert to if the log is truncated.
-/// </summary>
+/// <summary>The log's latest (effective) membership, committed or not, and those a truncation may restore.</summary>
 internal sealed class MembershipHistory
 {
     private readonly List<(ulong Index, Membership Membership)> _known = [];
@@ -30,7 +27,6 @@ internal sealed class MembershipHistory
 
     public void Append(ulong index, Membership membership) => _known.Add((index, membership));
 
-    /// <summary>The log was truncated from <paramref name="index"/> on.</summary>
     public void Truncate(ulong index)
     {
         while (_known.Count > 1 && _known[^1].Index >= index)

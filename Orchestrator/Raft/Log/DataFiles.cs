@@ -2,12 +2,11 @@ using System.Globalization;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Names of the files in the log's directory.</summary>
-/// <remarks>
-/// <c>lock</c>, <c>hardstate</c>, <c>keys</c>, <c>INDEX.log</c> (segment, by its first index), <c>INDEX.snap</c> (by
-/// its last index), <c>INDEX.receive</c> (a partially received snapshot), <c>*.tmp</c> (incomplete, safe to delete),
-/// <c>*.damaged</c> (quarantined). An index has 20 digits.
-/// </remarks>
+/// <summary>
+/// The files in the log's directory: <c>lock</c>, <c>hardstate</c>, <c>keys</c>, <c>INDEX.log</c> (segment, by its
+/// first index), <c>INDEX.snap</c> (by its last index), <c>INDEX.receive</c> (a partially received snapshot),
+/// <c>*.tmp</c> (incomplete, safe to delete), <c>*.damaged</c> (quarantined). An index has 20 digits.
+/// </summary>
 internal static class DataFiles
 {
     public const string Lock = "lock";

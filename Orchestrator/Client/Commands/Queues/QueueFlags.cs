@@ -3,7 +3,6 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Commands.Queues;
 
-/// <summary>The queue settings of <c>namespace create</c> and <c>namespace update</c>.</summary>
 internal static class QueueFlags
 {
     public const string Cpu = "cpu";

@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Formats ports for lists.</summary>
 internal static class PortFormat
 {
     private const string Host = "host";

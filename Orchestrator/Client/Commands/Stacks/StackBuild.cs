@@ -69,10 +69,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
         }
     }
 
-    /// <summary>
-    /// The image is read by a tag that only this build can have set. The file's tag may name an earlier or a concurrent
-    /// build.
-    /// </summary>
+    /// <summary>Reads the image by a unique tag: the file's tag may name an earlier or a concurrent build.</summary>
     private async Task<ImageSource> BuildAsync(string service, PlannedBuild build, CancellationToken ct)
     {
         var tag = await RunBuildAsync(service, build, ct);
@@ -89,6 +86,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
     private Task<int> UntagAsync(string tag) =>
         run.Context.RunDocker(new(["rmi", "--no-prune", tag]), Stream.Null, CancellationToken.None);
 
+    /// <summary>First builds the images of other services that this build uses as contexts (its bases).</summary>
     /// <returns>the temporary tag</returns>
     private async Task<string> RunBuildAsync(string service, PlannedBuild build, CancellationToken ct)
     {

@@ -4,8 +4,8 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Validates the requests of all namespaces together, and submits them as one deployment that the leader executes. If
-/// the managers cannot take them together, the client sends them one by one (<see cref="StepwiseDeployment"/>).
+/// Validates a stack's API requests in all namespaces together, and submits them as one batch that the leader executes.
+/// If the managers cannot take a batch, the client sends them one by one (<see cref="StepwiseDeployment"/>).
 /// </summary>
 internal sealed class StackDeployment
 {
@@ -13,13 +13,13 @@ internal sealed class StackDeployment
     private readonly List<StackRequests> _requestSets;
     private readonly List<StackRequest> _finishing;
     private readonly DeploymentLog _log;
-    private readonly List<StackRequest> _deferred = [];
+    private readonly List<StackRequest> _deferred = []; // removals that the leader runs once the services are ready
     private IReadOnlyList<StackRequest>? _ordered; // null unless the managers have validated and ordered the requests
     private IReadOnlyDictionary<string, ulong> _revisions = ImmutableDictionary<string, ulong>.Empty;
     private StepwiseDeployment? _stepwise;
 
     /// <param name="log">gets a line for each request</param>
-    /// <param name="last">further requests of <see cref="DeploymentPhases.Finish"/></param>
+    /// <param name="last">requests to run after all others (<see cref="DeploymentPhases.Finish"/>)</param>
     public StackDeployment(IReadOnlyList<NamespaceStep> steps, TextWriter log, params IEnumerable<StackRequest> last)
     {
         (_namespaces, _finishing) = (steps, [.. last]);
@@ -29,13 +29,13 @@ internal sealed class StackDeployment
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
     }
 
-    /// <summary>The state index from before the stack was read, for conflict detection; null sends stepwise.</summary>
+    /// <summary>The state index before the stack was read, to detect conflicts; null disables the batch.</summary>
     public required ulong? Basis { get; init; }
 
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
-    /// <summary>The command context for API calls. Prefers one without a namespace, which requests inherit.</summary>
+    /// <summary>The CLI context for API calls. Prefers one without a namespace, which requests would inherit.</summary>
     private Invocation Run =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingRun.Address.Namespace is null) ?? _namespaces[0]).ExistingRun;
 
@@ -129,7 +129,8 @@ internal sealed class StackDeployment
                 _deferred.Add(request);
             else
                 _log.Write(request);
-            if (result is { Status: not null, Deferred: false } && request.Action.Split(' ') is ["remove", var kind])
+            var hasFailed = result is { Status: not null, Deferred: false }; // only errors have a status
+            if (hasFailed && request.Action.Split(' ') is ["remove", var kind])
                 FileRequests.WarnNotRemoved(request.Run, $"{kind} {request.Name}", result.Error?.Message);
         }
         ServiceUpdateCalls.Warn(Run, [.. warnings.Union(plan.Warnings ?? [])]);

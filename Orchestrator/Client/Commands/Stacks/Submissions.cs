@@ -2,7 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Repeats the submission of a deployment or rollback. Identical submissions share one outcome.</summary>
+/// <summary>Retries sending a deployment or rollback to the leader. Identical requests share one outcome.</summary>
 /// <param name="timeout">of the whole command; null for none</param>
 internal sealed class Submissions(Invocation run, TimeSpan? timeout)
 {
@@ -64,11 +64,11 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
                 ({ Status: null } or { Code: ErrorCodes.NoLeader or ErrorCodes.Unavailable }))
             {
                 lastError = e;
-                throw;
+                throw; // the poller retries
             }
             catch (CliException e)
             {
-                fatalError = e;
+                fatalError = e; // thrown later, so that the poller does not retry it
             }
             return true;
         }

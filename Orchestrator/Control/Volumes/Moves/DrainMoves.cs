@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
-/// <remarks>A copy is a volume on one node. Volumes that a task mounts together move as one group.</remarks>
+/// <remarks>A copy is a volume on one node, with the data of replicas (slots). A task's volumes move as one.</remarks>
 public static class DrainMoves
 {
     /// <summary>The number of target nodes tried for one volume in one drain.</summary>
@@ -25,7 +25,7 @@ public static class DrainMoves
             && !failed.Contains(copy.Name) && !IsDisposable(state, copy));
     }
 
-    /// <summary>Such a move's record keeps the current drain from retrying the volumes.</summary>
+    /// <summary>A move that ended unsuccessfully. Its record keeps this drain from retrying the volumes.</summary>
     public static bool IsFailureOfDrain(StateSnapshot state, VolumeMove move) =>
         move.Phase > VolumeMovePhase.Completed && IsOfCurrentDrain(state, move);
 
@@ -71,9 +71,10 @@ public static class DrainMoves
     private static bool AwaitsStandbys(StateSnapshot state, MoveGroup group)
     {
         var users = UsersOf(group.Copies).ToArray();
-        var order = new PrimaryLast(state, standby => !users.Contains(standby) && standby.NodeId is { } id
-            && state.Node(id) is { IsDown: false } node && UsersOf(Remaining(state, node)).Contains(standby));
-        return order.ReasonToWait(users) is not null;
+        return new PrimaryLast(state, HasYetToMove).ReasonToWait(users) is not null;
+
+        bool HasYetToMove(ServiceTask standby) => !users.Contains(standby) && standby.NodeId is { } id
+            && state.Node(id) is { IsDown: false } node && UsersOf(Remaining(state, node)).Contains(standby);
 
         IEnumerable<ServiceTask> UsersOf(IEnumerable<Volume> copies) =>
             copies.SelectMany(copy => VolumeHolds.UsersOf(state, copy));
@@ -85,7 +86,7 @@ public static class DrainMoves
     private static ImmutableArray<Change> Failure(VolumeMove move, string reason) =>
         [Change.Create(move with { Phase = VolumeMovePhase.Failed, Message = reason })];
 
-    /// <summary>The node became unready recently, by a previous leader's clock that may have been ahead.</summary>
+    /// <summary>The node became unready recently. The time may lie ahead, if a previous leader's clock did.</summary>
     private static bool MayRecover(Node node, TimeSpan limit, DateTimeOffset now) =>
         !node.IsReady && (now - node.Status.Since).Duration() < limit;
 
@@ -103,6 +104,7 @@ public static class DrainMoves
             .ThenBy(node => state.UsageOf(node.Id).Tasks);
     }
 
+    /// <summary>The data need not move: each service that uses it may always start without it.</summary>
     private static bool IsDisposable(StateSnapshot state, Volume copy) => !copy.Slots.IsEmpty && copy.Slots.All(slot =>
         state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]) is { } service
         && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Always);

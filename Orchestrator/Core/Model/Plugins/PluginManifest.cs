@@ -6,7 +6,6 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record PluginManifest
 {
-    /// <summary>The version of the plugin protocol that this daemon speaks.</summary>
     public const int CurrentProtocol = 1;
 
     /// <summary>Equal to the name of the plugin's folder.</summary>

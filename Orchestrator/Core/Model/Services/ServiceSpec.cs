@@ -96,11 +96,9 @@ public sealed record ServiceMode
 
     public bool IsJob => Kind is ModeKind.ReplicatedJob or ModeKind.GlobalJob;
 
-    /// <summary>One task on each node.</summary>
     public bool IsPerNode => Kind is ModeKind.Global or ModeKind.GlobalJob;
 }
 
-/// <summary>How tasks are replaced in an update or a rollback.</summary>
 [MessagePackObject]
 public sealed record UpdatePolicy
 {

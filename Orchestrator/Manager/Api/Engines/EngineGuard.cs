@@ -27,8 +27,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     /// <summary>Maps each volume name to the engine volume with its current data, or to why it is unusable.</summary>
     public async Task<ImmutableArray<ResolvedVolume>> ResolveAsync(IEnumerable<string> names, CancellationToken ct) =>
-        (await QueryUseAsync(new() { MountedVolumes = [.. names.Where(name => !VolumeInventory.IsAnonymous(name))] }, ct))
-        .Mounts;
+        (await QueryUseAsync(new() { MountedVolumes = [.. WithoutAnonymous(names)] }, ct)).Mounts;
 
     public async Task RequireUnusedVolumeAsync(string name, bool force, CancellationToken ct)
     {
@@ -56,7 +55,6 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
             return;
         var pins = await engine.GetAsync(ListPinsPath, ct);
         foreach (var pin in pins.Items().Where(pin => unused.Contains(pin.Text("ImageID"))))
-        {
             try
             {
                 await engine.CallAsync(HttpMethod.Delete, $"/containers/{pin.Text("Id")}", null, ct);
@@ -65,11 +63,13 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
             {
                 // The node has removed it meanwhile.
             }
-        }
     }
 
     private static EngineUseRequest RemovalOf(IEnumerable<string> volumes) =>
-        new() { RemovedVolumes = [.. volumes.Where(name => !VolumeInventory.IsAnonymous(name))] };
+        new() { RemovedVolumes = [.. WithoutAnonymous(volumes)] };
+
+    private static IEnumerable<string> WithoutAnonymous(IEnumerable<string> volumes) =>
+        volumes.Where(name => !VolumeInventory.IsAnonymous(name));
 
     private async Task<EngineUse> QueryUseAsync(EngineUseRequest request, CancellationToken ct)
     {

@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Generates names for services that are created without one.</summary>
 internal static class GeneratedNames
 {
     private static readonly string[] Adjectives =

@@ -7,7 +7,6 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Manager.Sessions.Logs;
 
 /// <summary>Lets a follower read logs through the leader's <see cref="LogBroker"/>.</summary>
-/// <param name="identity">a manager's identity</param>
 /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
 public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<string> leaderAddress)
 {

@@ -24,7 +24,7 @@ internal sealed partial class HistoryReplication(
 
     private readonly MonotonicClock _clock = new(time);
     private readonly Dictionary<string, DateTimeOffset> _due = new(StringComparer.Ordinal);
-    private readonly List<List<HistoryRow>> _parts = [];
+    private readonly List<List<HistoryRow>> _parts = []; // reused buffers: the finer frames of one coarse frame
     private readonly List<HistoryRow> _merged = [];
     private HistorySources _sources = new(false, []);
 
@@ -97,7 +97,7 @@ internal sealed partial class HistoryReplication(
                 if (count == _parts.Count)
                     _parts.Add([]);
                 history.ReadFrame(finer, part, _parts[count]);
-                count += _parts[count].Count > 0 ? 1 : 0;
+                count += _parts[count].Count > 0 ? 1 : 0; // an empty frame's buffer is used for the next one
             }
             Downsampling.Merge(CollectionsMarshal.AsSpan(_parts)[..count], _merged);
             history.Append(tier, start, CollectionsMarshal.AsSpan(_merged));

@@ -36,6 +36,7 @@ internal sealed class ResetSchedule(TimeSpan delay)
         {
             if (!before.TryGetValue(KeyOf(flow), out var entry) || entry.WillReset != willReset(flow))
                 entry = new Entry(willReset(flow), now + delay, Sent: 0);
+            // A connection that the router has marked as refused gets its first attempt without the delay.
             var isDue = now >= entry.DueAt || (flow.Mark == RouterRules.ResetMark && entry.Sent == 0);
             if (isDue && entry.Sent < Attempts)
             {

@@ -5,13 +5,10 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Networks.Standalone;
 
-/// <summary>
-/// Reports the DNS names of standalone containers to the managers. A network driver does not receive them, so they are
-/// read from the engine once the container has started.
-/// </summary>
+/// <summary>Reports standalone containers' DNS names, read from the engine: network drivers do not get them.</summary>
 internal sealed partial class StandaloneDnsNames(AgentContext agent, StandaloneAttacher attacher, KnownNetworks known)
 {
-    /// <summary>The interval for checking all containers, which finds those that were renamed.</summary>
+    /// <summary>All containers are checked this often, for renames. In between, only those without a name.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     /// <summary>Grows linearly while a container is starting, which usually takes less than a second.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
-/// <summary>The requests for the backup policies of one namespace.</summary>
+/// <summary>The API requests with which a stack deployment writes or removes one namespace's backup policies.</summary>
 internal sealed class BackupPolicyRequests(NamespaceStep ns)
 {
     private readonly List<BackupPolicyStep> _warned = [];
@@ -37,7 +37,7 @@ internal sealed class BackupPolicyRequests(NamespaceStep ns)
                 _warned.Add(step);
             return;
         }
-        // Warnings compare the policies of a task's volumes, so only those after the last write are accurate.
+        // Warnings compare the policies of a task's volumes, so earlier writes are repeated to get accurate ones.
         foreach (var earlier in _warned)
             warnings.AddRange(await SetAsync(earlier));
         ServiceUpdateCalls.Warn(ns.Run, [.. warnings.Distinct()]);

@@ -3,10 +3,7 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>
-/// Sends each part of a body of unknown length at once. YARP does that only for <c>application/grpc</c> without a
-/// suffix, so the messages of other streaming requests would wait in HttpClient's buffer.
-/// </summary>
+/// <summary>Flushes each part of a streamed body. YARP does so only for suffix-less <c>application/grpc</c>.</summary>
 internal sealed class TaskHttpClient(HttpMessageHandler handler) : HttpMessageInvoker(handler)
 {
     public override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
