@@ -33,7 +33,7 @@ internal readonly partial record struct CommandHints(string Flags, bool TargetsH
         var rest = match.Value[Program.Length..];
         var words = rest.Split([' ', '.', ',', ')', '\'', '"'], StringSplitOptions.RemoveEmptyEntries);
         var found = CommandFinder.Find(Catalog.Root, words);
-        var isForOtherHost = found.Args is ["on" or "there", ..];
+        var isForOtherHost = found.Args is ["on" or "there", ..]; // as in "run swarmnet doctor on that node"
         if (found.Entry.Build is null || !UsesDaemon(words[0]) || isForOtherHost || words.Contains("--help"))
             return match.Value;
         var needsNamespace = Namespace is not null && IsNamespaced(words[0])
@@ -52,10 +52,8 @@ internal readonly partial record struct CommandHints(string Flags, bool TargetsH
         || command is "apply" or "audit" or "can-i" or "cp" or "delete" or "events" or "exec" or "explain" or "get"
             or "logs" or "port-forward" or "rebalance" or "rollout" or "top" or "whoami";
 
-    /// <summary>
-    /// Matches a suggested command up to the next command, semicolon or line end. Excludes nouns ("its swarmnet
-    /// version"), quotes of the typed command, and commands for another host.
-    /// </summary>
+    /// <summary>Matches a suggested command up to the next command, semicolon or line end. The lookbehind excludes
+    /// nouns ("its swarmnet version"), quotes of the typed command, and commands for another host.</summary>
     [GeneratedRegex("""
         (?<![\w/.-]|(?:\b(?:[Aa]n?|[Tt]he|[Ii]ts|[Tt]his|no|older|newer|whose)|'s|\bon\san?\s\w+:)\s|\bin\s")
         swarmnet\s(?=[a-z])(?:(?!swarmnet\s)[^;\n])*

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>
-/// Computes a service's progress. It groups the tasks by slot (by node for a global service). The first task of a
-/// group determines the slot's state; tasks whose desired state is shutdown come last. Pure.
+/// Computes a service's progress bars: one per slot (replica number), or per node for a global service. A slot's first
+/// task determines its state; tasks whose desired state is shutdown come last. Pure.
 /// </summary>
 internal static class ProgressEvaluator
 {
@@ -25,22 +25,16 @@ internal static class ProgressEvaluator
         // Includes replacements that IsCounted omits (node down, or not yet listed): their slots have not ended.
         var replaced = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task)).Select(task => task.Slot)
             .ToHashSet();
-        var slots = service.Tasks
-            .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && IsCounted(service, task))
-            .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
-            .OrderBy(group => group.Key, StringComparer.Ordinal)
-            .Select(DesiredTaskFirst)
-            .ToLookup(tasks => OccupiesSlot(tasks[0]));
-        var (current, vacant) = (slots[true].ToList(), slots[false]);
-        var total = service.IsGlobal ? current.Count : service.Desired;
-        var shown = current.Select((tasks, i) => Describe(SlotLabel(service, tasks[0], i, total), service, tasks)).ToList();
+        var byOccupied = TasksBySlot(service).ToLookup(tasks => OccupiesSlot(tasks[0]));
+        var (slots, vacant) = (byOccupied[true].ToList(), byOccupied[false]);
+        var total = service.IsGlobal ? slots.Count : service.Desired;
+        var bars = slots.Select((tasks, i) => Describe(SlotLabel(service, tasks[0], i, total), service, tasks))
+            .ToList();
         if (!service.IsGlobal)
-            AddEmptySlots(shown, vacant.Select(tasks => FailureSummary(null, tasks))
-                .Where(reason => reason.Length > 0).ToList(), total);
-        var done = current.Count(tasks => IsDone(service, tasks));
-        return new ServiceProgress(shown, done, total)
+            AddEmptySlots(bars, vacant, total);
+        return new ServiceProgress(bars, slots.Count(tasks => IsDone(service, tasks)), total)
         {
-            Failed = current.Count(tasks => HasEnded(service, tasks[0]) && !IsDone(service, tasks)),
+            Failed = slots.Count(tasks => HasEnded(service, tasks[0]) && !IsDone(service, tasks)),
             Stopping = service.Tasks.Count(task => !IsDesired(task) && IsActive(service, task))
                 + service.Outdated.Count(task => IsActive(service, task)),
         };
@@ -48,6 +42,11 @@ internal static class ProgressEvaluator
         bool OccupiesSlot(ObservedTask first) =>
             service.IsJob || IsDesired(first) || (HasEnded(service, first) && !replaced.Contains(first.Slot));
     }
+
+    private static IEnumerable<List<ObservedTask>> TasksBySlot(Observation service) => service.Tasks
+        .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && IsCounted(service, task))
+        .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
+        .OrderBy(group => group.Key, StringComparer.Ordinal).Select(DesiredTaskFirst);
 
     /// <summary>During a canary update: all slots, old or new, have started, and replaced tasks have stopped.</summary>
     public static bool HasAllReplicas(Observation service)
@@ -73,16 +72,13 @@ internal static class ProgressEvaluator
             .ThenByDescending(task => task.CreatedAt),
     ];
 
+    /// <summary>The task should run or complete, rather than shut down.</summary>
     private static bool IsDesired(ObservedTask task) => IsAtMost(task.DesiredState, Complete);
 
     private static bool IsActive(Observation service, ObservedTask task) =>
         service.Nodes.ContainsKey(task.NodeId) && IsAtMost(task.State, Running);
 
-    private static bool IsAtMost(string state, int maxRank)
-    {
-        var rank = Rank(state);
-        return rank >= 0 && rank <= maxRank;
-    }
+    private static bool IsAtMost(string state, int maxRank) => Rank(state) is var rank and >= 0 && rank <= maxRank;
 
     /// <summary>
     /// The slot's last task has ended and gets no replacement. After a rollback, such a task may be a leftover of the
@@ -97,10 +93,11 @@ internal static class ProgressEvaluator
         : tasks[0].State == "running" || (tasks[0].State == "complete" && HasEnded(service, tasks[0]));
 
     /// <summary>Adds the slots that have no desired task, with the reasons why their last tasks ended.</summary>
-    private static void AddEmptySlots(List<SlotProgress> shown, List<string> reasons, int total)
+    private static void AddEmptySlots(List<SlotProgress> bars, IEnumerable<List<ObservedTask>> vacant, int total)
     {
-        for (var (i, used) = (shown.Count, 0); i < total; i++, used++)
-            shown.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(used) ?? ""));
+        var reasons = vacant.Select(tasks => FailureSummary(null, tasks)).Where(reason => reason.Length > 0).ToList();
+        for (var (i, used) = (bars.Count, 0); i < total; i++, used++)
+            bars.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(used) ?? ""));
     }
 
     private static string SlotLabel(Observation service, ObservedTask task, int index, int total) => service.IsGlobal

@@ -147,7 +147,6 @@ public sealed record QuorumDto
 {
     public int Voters { get; set; }
 
-    /// <summary>The number of reachable voters.</summary>
     public int Reachable { get; set; }
 
     /// <summary>The number of non-voting managers that are still catching up.</summary>

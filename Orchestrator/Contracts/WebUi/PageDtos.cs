@@ -10,7 +10,6 @@ public sealed record PageTokenRequestDto
     /// <summary>The token's lifetime; 0 = 12 hours.</summary>
     public long Seconds { get; set; }
 
-    /// <summary>Whether the token is read-only.</summary>
     public bool LooksOnly { get; set; }
 }
 
@@ -120,12 +119,10 @@ public sealed record TaskRowDto
 
     public string State { get; set; } = "";
 
-    /// <summary>The desired state.</summary>
     public string Desired { get; set; } = "";
 
     public DateTimeOffset Since { get; set; }
 
-    /// <summary>The status message.</summary>
     public string? Message { get; set; }
 
     /// <summary>Why the task is pending or has failed.</summary>

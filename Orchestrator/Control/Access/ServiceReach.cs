@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Access;
 /// </summary>
 public static class ServiceReach
 {
-    /// <summary>The specs in use, and those of tasks that are still stopping.</summary>
+    /// <summary>The specs from which the service may run tasks, and those of tasks that are still stopping.</summary>
     public static IEnumerable<ServiceSpec> SpecsInUse(StateSnapshot state, Service service) =>
         InUse.SpecsOf(state, service).Union<ServiceSpec>(
             LiveTasks(state, service).Where(task => task.Revision != service.TemplateRevision).Select(state.SpecOf),
@@ -34,10 +34,10 @@ public static class ServiceReach
             if (mount is not { Type: MountType.Volume, Source.Length: > 0 } || mount.IsScratch())
                 continue;
             var name = tracked.FirstOrDefault(entry => entry.Mount.Source == mount.Source)?.Name;
-            if (name is null || node.Volumes?.Covers(name) != true)
+            if (name is null || node.Volumes?.Covers(name) != true) // the node's volume list may omit it
                 yield return new(HostNeeds.Mount,
                     $"the volume {mount.Source}, whose driver options {node.Hostname} does not report");
-            else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 })
+            else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 }) // the options' hash
                 yield return new(HostNeeds.Mount, $"the volume {name}, which has driver options on {node.Hostname}");
         }
     }
@@ -59,7 +59,8 @@ public static class ServiceReach
     /// <summary>The services that share this one's network or volumes, or wait to.</summary>
     public static IEnumerable<Service> Sharers(StateSnapshot state, Service service)
     {
-        var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name)) // an index
+        // Claims is an index from a source's name or ID to the services and revisions that refer to it.
+        var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name))
             .Concat(state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Key)))
             .Select(claim => state.Revisions.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value));
         foreach (var id in candidates.Distinct())

@@ -11,19 +11,14 @@ public sealed class StepCall(BackupRepository repository, ResticStreamRequest re
 
     public ResticStreamRequest Request { get; } = request;
 
-    /// <summary>
-    /// Set for the dump that saves the data before a restore overwrites it. It may fail, because that data is
-    /// often the reason for the restore.
-    /// </summary>
+    /// <summary>Set for the dump taken before a restore. It may fail: the data to replace is often damaged.</summary>
     public BackupSettings? UndoSettings { get; init; }
 
     public ResticResult Result { get; set; } = new();
 }
 
-/// <summary>
-/// Plans a step: the restic requests of one phase of a backup or restore. Volumes that are saved together form a group,
-/// with one run each. A copy is a volume's data on one node. Pure; one instance per attempt.
-/// </summary>
+/// <summary>Plans the restic requests of one phase (a step) of a backup or restore job (a run). Volumes saved together
+/// form a group, with one run each. A copy is a volume's data on one node. Pure; one instance per attempt.</summary>
 public sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
@@ -34,6 +29,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <summary>Snapshots per <c>restic forget</c>. The next backup removes more.</summary>
     private const int MaxSnapshotsToForget = 500;
 
+    /// <summary>Shorter, because the volume's tasks are stopped meanwhile.</summary>
     private static readonly TimeSpan StoppedStallTimeout = TimeSpan.FromMinutes(2);
 
     private readonly BackupCatalog _catalog = new(state);
@@ -86,6 +82,17 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     {
         var operation = TransferOperation;
         var copy = run.IsCluster ? null : Copy;
+        var call = new StepCall(run.Settings.Repository, TransferRequest(operation, copy));
+        var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? UndoCall(copy!) : null;
+        if (undo is not null)
+            yield return undo;
+        yield return call;
+        Result = undo is null ? call.Result : WithUndo(call.Result, undo.Result);
+    }
+
+    /// <param name="copy">null if the run is for the cluster state instead of a volume</param>
+    private ResticStreamRequest TransferRequest(ResticOperation operation, Volume? copy)
+    {
         var request = Request(operation, run.IsRestore ? run.Source : run.Volume) with
         {
             Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _runs),
@@ -93,20 +100,13 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             FileName = SnapshotNames.FileOf(run),
             Volume = copy is null || run.Replica is not null ? null : VolumeReference.To(copy),
         };
-        if (operation == ResticOperation.BackUpStopped)
-            request = request with { RereadSince = run.PrecopiedAt, StallLimit = StoppedStallTimeout };
-        else if (!run.IsRestore && copy is not null)
-            request = DataLossCheck.AddTo(request, _catalog, run, copy, state.Node(copy.NodeId));
-        else if (operation == ResticOperation.CopyVolume)
-            request = request with { Source = VolumeReference.To(ReservedCopy(item => item.IsActive)) };
-        else if (run.IsCluster)
-            request = request with { Tags = [.. request.Tags, .. ImageTags()] };
-        var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? UndoCall(copy!) : null;
-        if (undo is not null)
-            yield return undo;
-        var call = new StepCall(run.Settings.Repository, request);
-        yield return call;
-        Result = undo is null ? call.Result : WithUndo(call.Result, undo.Result);
+        if (operation == ResticOperation.BackUpStopped) // a precopy may have uploaded files while they were in use
+            return request with { RereadSince = run.PrecopiedAt, StallLimit = StoppedStallTimeout };
+        if (!run.IsRestore && copy is not null) // any other volume backup must detect wiped data
+            return DataLossCheck.AddTo(request, _catalog, run, copy, state.Node(copy.NodeId));
+        if (operation == ResticOperation.CopyVolume) // a restore fills the new copy from the current one
+            return request with { Source = VolumeReference.To(ReservedCopy(item => item.IsActive)) };
+        return run.IsCluster ? request with { Tags = [.. request.Tags, .. ImageTags()] } : request;
     }
 
     private IEnumerable<string> ImageTags() => ImageCatalog.Current(state).Select(SnapshotNames.ImageTag).Distinct();
@@ -145,10 +145,10 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             var call = new StepCall(member.Settings.Repository, Request(operation, volume));
             yield return call;
             var result = call.Result;
-            if (run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0
-                && !result.Snapshots.Any(item => SnapshotNames.BelongsTo(item, run)))
+            var needsSnapshot = run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0;
+            if (needsSnapshot && !result.Snapshots.Any(item => SnapshotNames.BelongsTo(item, run)))
             {
-                // A listing has only the newest snapshots.
+                // A listing has only the newest snapshots, so request the one to restore by its ID.
                 var older = new StepCall(call.Repository, call.Request with { Snapshot = run.Snapshot });
                 yield return older;
                 result = older.Result with { Snapshots = [.. older.Result.Snapshots, .. result.Snapshots] };
@@ -187,20 +187,27 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             foreach (var call in ListGroup(ResticOperation.List).Concat(ListPartners()))
                 yield return call;
         var history = new SnapshotHistory(state, run.Namespace, _listings);
-        var retention = new SnapshotRetention(history, volume =>
-            (Array.Find(_runs, member => member.Volume == volume)?.Settings
-                ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings)?.Retention, run.PhaseStartedAt);
+        var retention = new SnapshotRetention(history, volume => SettingsOf(volume)?.Retention, run.PhaseStartedAt);
         foreach (var member in _runs)
         {
             var call = new StepCall(member.Settings.Repository, PruneRequest(member, retention));
             yield return call;
             FailOn(call.Result, member);
-            var removed = history.SnapshotsOf(member.Volume).Where(item => call.Request.Forget.Contains(item.Id));
-            Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
-            if (history.SnapshotsOf(member.Volume).Any(
-                item => SnapshotNames.BelongsTo(item, member) && history.LineageOf(member.Volume).IsEmptied(item)))
-                Result = Result with { Warning = EmptiedWarning(member) };
+            RecordPruned(member, call.Request, history);
         }
+    }
+
+    private BackupSettings? SettingsOf(string volume) => Array.Find(_runs, member => member.Volume == volume)?.Settings
+        ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings;
+
+    /// <summary>Reports the removed snapshots, and warns if the new snapshot shows a wiped volume.</summary>
+    private void RecordPruned(BackupRun member, ResticStreamRequest request, SnapshotHistory history)
+    {
+        var removed = history.SnapshotsOf(member.Volume).Where(item => request.Forget.Contains(item.Id));
+        Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
+        var created = history.SnapshotsOf(member.Volume).Where(item => SnapshotNames.BelongsTo(item, member));
+        if (created.Any(item => history.LineageOf(member.Volume).IsEmptied(item)))
+            Result = Result with { Warning = EmptiedWarning(member) };
     }
 
     private static string EmptiedWarning(BackupRun member) =>

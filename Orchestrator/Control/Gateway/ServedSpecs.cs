@@ -5,14 +5,14 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// The spec that the gateway enforces. During a rolling update, tasks of earlier revisions still get requests, so the
-/// paths and access rules that they rely on stay in effect, even if the current spec has dropped them. Pure.
+/// The spec that the gateway (the ingress proxy) enforces. During a rolling update, old tasks still get requests, so
+/// the paths and access rules that they rely on stay in effect, even if the current spec has dropped them. Pure.
 /// </summary>
 public static class ServedSpecs
 {
     public static Service Of(StateSnapshot state, Service service)
     {
-        var spec = RouteTakeovers.ServedSpec(state, service);
+        var spec = RouteTakeovers.ServedSpec(state, service); // adjusted for routes that are moving between services
         if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
             foreach (var revision in EarlierRevisions(state, service))
             {
@@ -50,7 +50,7 @@ public static class ServedSpecs
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
             && state.Revision(service.Id, from) is not null && !ServesCurrentVersion(state, service))
             revisions.Add(from);
-        if (service.FormerRoutes is null) // otherwise the current tasks also serve routes that the spec has lost
+        if (service.FormerRoutes is null) // otherwise the current tasks still serve routes that are moving away
             revisions.Remove(service.TemplateRevision);
         return revisions.OrderDescending();
     }

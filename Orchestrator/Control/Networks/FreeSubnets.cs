@@ -35,15 +35,13 @@ public sealed class FreeSubnets
                 yield return route;
     }
 
-    /// <summary>
-    /// Takes the first free subnet. If every one overlaps a route, the widest routes are disregarded first: they are
-    /// the least likely to have a host at any given address.
-    /// </summary>
+    /// <summary>Takes the first free subnet. If every one overlaps a route, the widest routes are disregarded first:
+    /// they are the least likely to have a host at any given address.</summary>
     /// <param name="prefix">the preferred prefix length; the result's may be up to the cluster's subnet size</param>
     /// <returns>null when the pools are exhausted</returns>
     public AddressBlock? Take(int prefix)
     {
-        if (Find(_pools, prefix, []) is not { } fallback)
+        if (Find(_pools, prefix, []) is not { } fallback) // disregards all routes
             return null;
         var pools = _spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
         var subnet = _routes.Select(route => route.Prefix).Distinct().Order()
@@ -53,6 +51,7 @@ public sealed class FreeSubnets
         return subnet;
     }
 
+    /// <summary>First fit: tries ever smaller subnets, and in each pool skips past the blocks that overlap.</summary>
     private AddressBlock? Find(ImmutableArray<AddressBlock> pools, int prefix, IEnumerable<AddressBlock> routes)
     {
         var avoided = _taken.Concat(routes).OrderBy(block => block.First).ToArray();

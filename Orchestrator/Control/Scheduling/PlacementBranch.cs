@@ -22,7 +22,6 @@ internal sealed class PlacementBranch(int[] positions)
     /// <summary>Tasks of the current group's service on nodes of this branch.</summary>
     public int Tasks { get; set; }
 
-    /// <summary>The child branch with the best node.</summary>
     public PlacementBranch? BestChild { get; set; }
 
     public PlacementBranch Child(string value)

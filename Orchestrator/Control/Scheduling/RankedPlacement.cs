@@ -2,10 +2,10 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Places a group of identical tasks, each on the best node left, by spread, binpack or usage.</summary>
 /// <remarks>
-/// To avoid ranking all nodes for each group, two heaps are merged. "Known" nodes have a rank specific to the group:
-/// its service has tasks or failures there, or an affinity matches. The other, "unknown" nodes keep their order in the
-/// <see cref="NodePool"/>, which groups share. A chosen node becomes known and is ranked again. To park a node is to
-/// take it out of the pool until the next group. Branches form the tree of Docker's <c>--placement-pref</c> values.
+/// To avoid ranking all nodes for each group, two heaps are merged. Group-ranked nodes have a rank specific to the
+/// group: its service has tasks or failures there, or an affinity matches. Pool-ranked nodes keep their order in the
+/// shared <see cref="NodePool"/>. A chosen node is parked (removed from the pool until the next group) and becomes
+/// group-ranked. Branches form the tree of Docker's <c>--placement-pref</c> values, such as zones and their racks.
 /// </remarks>
 internal sealed class RankedPlacement
 {
@@ -13,7 +13,7 @@ internal sealed class RankedPlacement
     private readonly NodePool _pool;
     private readonly CandidateTable _table;
 
-    /// <summary>An upper bound on the pool's unknown nodes. At 0 the pool is not searched.</summary>
+    /// <summary>An upper bound on the pool-ranked nodes. At 0 the pool is not searched.</summary>
     private int _unknownCount = int.MaxValue;
 
     public RankedPlacement(GroupNodes group, NodePool pool, CandidateTable table)
@@ -35,8 +35,8 @@ internal sealed class RankedPlacement
         while (leaf.BestChild is { } below && !leaf.IsLeaf)
             leaf = below;
         var best = Take(leaf);
-        _table.Journal.Add(best.Index);
-        var changed = _group.Place(best);
+        _table.Journal.Add(best.Index); // makes every pool rank this node again
+        var changed = _group.Place(best); // the nodes whose rank this placement may affect
         Enqueue(best);
         for (var at = 0; at < changed.Count; at++)
             Enqueue(changed[at]);
@@ -53,17 +53,15 @@ internal sealed class RankedPlacement
             return BestOfLeaf(branch);
         GroupRank? best = null;
         foreach (var child in branch.Children)
-        {
-            if (BestOf(child) is not { } rank || (best is { } former && !IsBetter(child, rank, branch.BestChild!, former)))
-                continue;
-            (best, branch.BestChild) = (rank, child);
-        }
+            if (BestOf(child) is { } rank && (best is not { } old || IsBetter(child, rank, branch.BestChild!, old)))
+                (best, branch.BestChild) = (rank, child);
         return best;
     }
 
     private static bool IsBetter(PlacementBranch branch, GroupRank rank, PlacementBranch other, GroupRank otherRank) =>
         new BranchRank(rank, branch.Tasks).CompareTo(new BranchRank(otherRank, other.Tasks)) < 0;
 
+    /// <summary>Discards unusable entries from the top of both heaps, and returns the better top's rank.</summary>
     private GroupRank? BestOfLeaf(PlacementBranch leaf)
     {
         while (HasUnknown(leaf) && !IsUnknownAndFits(_table[leaf.Nodes.Top]))
@@ -72,32 +70,32 @@ internal sealed class RankedPlacement
         while (leaf.GroupRanked.TryPeek(out var candidate, out var queuedRank)
             && !(Fits(candidate) && _group.RankOf(candidate) == queuedRank))
             leaf.GroupRanked.Dequeue();
-        GroupRank? unknown = HasUnknown(leaf) ? _group.RankOfUnknown(leaf.Nodes.TopRank) : null;
-        if (!leaf.GroupRanked.TryPeek(out _, out var known))
-            return unknown;
-        return unknown is { } rank && rank.CompareTo(known) < 0 ? rank : known;
+        GroupRank? ofPool = HasUnknown(leaf) ? _group.RankOfUnknown(leaf.Nodes.TopRank) : null;
+        if (!leaf.GroupRanked.TryPeek(out _, out var ofGroup))
+            return ofPool;
+        return ofPool is { } rank && rank.CompareTo(ofGroup) < 0 ? rank : ofGroup;
     }
 
     /// <summary>Removes and returns the leaf's best node. Call <see cref="BestOfLeaf"/> first.</summary>
     private Candidate Take(PlacementBranch leaf)
     {
-        var isKnown = leaf.GroupRanked.TryPeek(out var known, out var rank);
-        if (HasUnknown(leaf) && (!isKnown || _group.RankOfUnknown(leaf.Nodes.TopRank).CompareTo(rank) < 0))
+        var hasTop = leaf.GroupRanked.TryPeek(out var top, out var rank);
+        if (HasUnknown(leaf) && (!hasTop || _group.RankOfUnknown(leaf.Nodes.TopRank).CompareTo(rank) < 0))
         {
             var best = _table[leaf.Nodes.Top];
             _pool.ParkTop(leaf);
             _unknownCount--;
             return best;
         }
-        Invariant.Require(isKnown, "a branch that has a best rank has a node");
+        Invariant.Require(hasTop, "a branch that has a best rank has a node");
         leaf.GroupRanked.Dequeue();
-        return known!;
+        return top!;
     }
 
     private void EnqueueKnown()
     {
         _unknownCount = _pool.Count - _group.Known.Count(_pool.Contains);
-        if (_group.Request.SpreadKeys.IsEmpty)
+        if (_group.Request.SpreadKeys.IsEmpty) // the root is the only leaf, so its heap is built in one pass
         {
             _pool.Root.BeginGroup(_group.Group);
             _pool.Root.GroupRanked.EnqueueRange(_group.Known

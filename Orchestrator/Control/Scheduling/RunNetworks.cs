@@ -28,13 +28,15 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
     public ImmutableArray<NetworkAddress> AllocateAddresses(ImmutableArray<SwarmNetwork> networks) =>
         [.. networks.Select(addresses.Take)];
 
-    /// <summary>The service that publishes the port on every node, on any address or through a domain.</summary>
-    public Service? PublisherOf(HostPort port) =>
-        state.Claims.TryGetValue(Claim.Port(port.Protocol, port.Number), out var owner)
-            ? state.Service(new ServiceId(owner))
-            : _gateway.Constraints.IsEmpty && _gateway.Uses(port.Protocol, port.Number)
-                ? RouteIndex.Of(state).AnyOwner()
-                : null;
+    /// <summary>The service that publishes the port on every node: in the routing mesh, or through the gateway (the
+    /// ingress proxy), if no constraint limits that to some nodes.</summary>
+    public Service? PublisherOf(HostPort port)
+    {
+        if (state.Claims.TryGetValue(Claim.Port(port.Protocol, port.Number), out var owner))
+            return state.Service(new ServiceId(owner));
+        var isOnAllNodes = _gateway.Constraints.IsEmpty && _gateway.Uses(port.Protocol, port.Number);
+        return isOnAllNodes ? RouteIndex.Of(state).AnyOwner() : null;
+    }
 
     public bool IsGatewayPort(HostPort port, Node node) =>
         _gateway.Uses(port.Protocol, port.Number) && _gateway.Includes(node) && RouteIndex.HasRoutes(state);

@@ -14,14 +14,9 @@ public sealed class VolumeUsers(StateSnapshot state)
         from name in VolumeMounts.Of(state, task).Select(mount => mount.Name).Distinct()
         select (Name: name, User: task)).ToLookup(use => (use.Name, use.User.NodeId), use => use.User);
 
-    /// <summary>
-    /// The tasks that mount the volume on its node, and the unscheduled ones that will: if it is bound like a local
-    /// PersistentVolume, if it belongs to their replica (slot), or if their service is global.
-    /// </summary>
+    /// <summary>The tasks that mount the volume on its node, and the unscheduled ones that will.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
-        ? Tasks[(volume.Name, volume.NodeId)].Concat(Tasks[(volume.Name, null)].Where(
-            task => VolumeMounts.SlotOf(state, task) is { } slot && (volume.IsBound || volume.Slots.Contains(slot)
-                || state.SpecOf(task).Mode.IsPerNode)))
+        ? Tasks[(volume.Name, volume.NodeId)].Concat(Tasks[(volume.Name, null)].Where(task => WillUse(task, volume)))
         : [];
 
     /// <summary>The node's volume list, if not truncated, lacks a volume that it had or shows a replacement.</summary>
@@ -30,7 +25,11 @@ public sealed class VolumeUsers(StateSnapshot state)
         && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
 
-    /// <summary>A scheduled job needs its volumes between its runs too.</summary>
+    /// <summary>It is bound like a local PersistentVolume, is the replica's own, or the service is global.</summary>
+    private bool WillUse(ServiceTask task, Volume volume) => VolumeMounts.SlotOf(state, task) is { } slot
+        && (volume.IsBound || volume.Slots.Contains(slot) || state.SpecOf(task).Mode.IsPerNode);
+
+    /// <summary>Placeholder tasks for a cron job, which needs its volumes between its runs too.</summary>
     private static IEnumerable<ServiceTask> NextRunOf(Service service) =>
         ServiceOptions.Schedule.IsSet(service.Spec)
             ? Enumerable.Range(1, (int)Math.Max(1, service.Spec.Mode.TotalCompletions)).Select(slot => new ServiceTask

@@ -31,7 +31,6 @@ public sealed class NodeIdentity : IDisposable
     /// <summary>The node's certificate, with its private key.</summary>
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>The issuer of <see cref="Certificate"/>.</summary>
     public X509Certificate2 CaCertificate => Roots[0];
 
     /// <summary>The trusted CAs, the issuer first. There are two during a CA rotation.</summary>

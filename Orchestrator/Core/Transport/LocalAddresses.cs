@@ -3,10 +3,8 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Core.Transport;
 
-/// <summary>
-/// Detects host-local and link-local addresses, where services often trust every client. User-supplied addresses
-/// must not reach them unless explicitly allowed (SSRF protection). Pure.
-/// </summary>
+/// <summary>SSRF protection: detects host-local and link-local addresses, where services often trust every client.
+/// User-supplied addresses must not reach them unless explicitly allowed. Pure.</summary>
 public static class LocalAddresses
 {
     /// <summary>The NAT64 prefix, which embeds an IPv4 address.</summary>

@@ -38,6 +38,7 @@ internal static class AdvertisedAddress
         (client.Timeout, client.DefaultRequestVersion) = (ConnectTimeout, HttpVersion.Version20);
         try
         {
+            // A clone has the same certificate, so only the daemon's random token tells the two hosts apart.
             return await client.GetStringAsync(new Uri(GroupPaths.Process, UriKind.Relative), ct)
                 != GroupEndpoints.ProcessToken;
         }

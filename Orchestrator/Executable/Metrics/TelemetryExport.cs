@@ -12,10 +12,8 @@ using Orchestrator.Manager.Api;
 
 namespace Orchestrator.Executable.Metrics;
 
-/// <summary>
-/// Exports metrics, traces and logs to an OpenTelemetry collector if the standard environment variables name one.
-/// The OpenTelemetry SDK reads those variables too.
-/// </summary>
+/// <summary>Exports metrics, traces and logs if the <c>OTEL_*</c> variables, which the OpenTelemetry SDK reads too,
+/// name a collector.</summary>
 internal static partial class TelemetryExport
 {
     /// <summary>Bounds the final flush, so that a hung collector does not delay shutdown.</summary>

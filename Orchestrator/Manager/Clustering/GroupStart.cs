@@ -6,10 +6,8 @@ namespace Orchestrator.Manager.Clustering;
 /// <summary>Determines a starting manager's Raft identity, before its log is opened.</summary>
 internal static class GroupStart
 {
-    /// <summary>
-    /// A directory that holds a member provides the identity. An empty or missing directory always gets a new member
-    /// ID in the existing group: a member that has lost its log must never reuse its ID.
-    /// </summary>
+    /// <summary>Uses the member in the directory. An empty or missing directory gets a new member ID in the existing
+    /// Raft group: a member that has lost its log must never reuse its ID.</summary>
     /// <param name="managers">last known manager addresses, <c>ip:port</c>; contacted only for a new member</param>
     /// <returns>for <see cref="Raft.RaftContext.IfNew"/>; null when the directory holds a member</returns>
     /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>

@@ -12,15 +12,15 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
 /// The tasks as last sent to a node's agent. A task's spec never changes and its status comes from the agent, so only
-/// the desired state, the suspension (a stop of its containers for a volume operation) and the detection of its
-/// listening ports can differ. The stop grace period is sent with them.
+/// its desired state, its suspension (a stop for a volume operation), the predecessor that it awaits and the detection
+/// of its listening ports can differ. The stop grace period is sent with them.
 /// </summary>
 /// <param name="Held">the tasks whose stop is delayed: they were sent as running, whatever their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
 {
     public static AssignmentView Empty { get; } = new(TaskMap.Empty, []);
 
-    /// <summary>The cluster's format version then. A higher one can change how running tasks are supervised.</summary>
+    /// <summary>The cluster's feature version when sent. A higher one can change how tasks are supervised.</summary>
     public int Format { get; init; }
 
     /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
@@ -57,48 +57,55 @@ internal static class AssignmentDiff
 {
     /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
     /// <param name="isHeld">whether the task's stop is delayed, as while other nodes may still route to it</param>
-    /// <param name="lacksTeams">the agent supports neither namespaces nor the whole security context; true for version
-    /// 0.2 or earlier, like the flags for pods and secret drivers</param>
+    /// <param name="lacksTeams">the agent supports neither namespaces nor the whole security context. Like the other
+    /// two flags, it is true for version 0.2 or earlier</param>
     public static AssignmentDelta Between(
         AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool lacksTeams = false,
         bool lacksPods = false, bool lacksDrivers = false)
     {
-        var tasks = state.TasksOn(node);
-        var held = view.Held;
+        var (tasks, held) = (state.TasksOn(node), view.Held);
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
-        var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
         var (detection, outdated) = DetectionOf(view, state, tasks);
         if (view.Format != state.Format)
             outdated = outdated.Union(view.Tasks.Keys);
-        if (outdated.Count > 0)
-            changed = changed.Union(outdated).Order(StringComparer.Ordinal);
-        // A held stop can be released without a change to the task.
-        foreach (var key in held.IsEmpty ? changed : changed.Union(held).Order(StringComparer.Ordinal))
+        foreach (var key in KeysToCompare(view, tasks, outdated))
         {
             var (previous, task) = (view.Tasks.GetValueOrDefault(key), tasks.GetValueOrDefault(key));
             var sent = StateToSend(previous, view.Held.Contains(key));
             var keepsRunning = task is not null && IsStopPending(task) && isHeld(task.Id);
-            // A suspension begins only when the hold ends, so the agent must learn of that change too.
-            var holdChanged = task?.Suspension is not null && keepsRunning != view.Held.Contains(key);
-            var hasChanged = outdated.Contains(key) || holdChanged
-                || task?.Suspension != previous?.Suspension || task?.StartsAfter != previous?.StartsAfter;
+            var delayChanged = keepsRunning != view.Held.Contains(key);
+            var mustResend = outdated.Contains(key) || HasNewInstructions(previous, task, delayChanged);
             held = keepsRunning ? held.Add(key) : held.Remove(key);
             if (task is null && sent is not null)
                 removed.Add(new TaskId(key));
-            else if (StateToSend(task, keepsRunning) is { } desired && (desired != sent || hasChanged))
-            {
-                var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
-                var mustStop = desired < TaskState.Shutdown
-                    && IsUnsupported(task!, state, assignment.Restrictions, lacksTeams, lacksPods, lacksDrivers);
-                put.Add(assignment with
-                {
-                    Desired = mustStop ? TaskState.Shutdown : desired, DefersSuspension = keepsRunning,
-                });
-            }
+            else if (StateToSend(task, keepsRunning) is { } desired && (desired != sent || mustResend))
+                put.Add(ForAgent(task!, desired) with { DefersSuspension = keepsRunning });
         }
         var next = new AssignmentView(tasks, held) { Detection = detection, Format = state.Format };
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
+
+        Assignment ForAgent(ServiceTask assigned, TaskState wanted)
+        {
+            var assignment = AssignedVolumes.AddTo(AssignmentOf(assigned, state, node), assigned, state);
+            var mustStop = wanted < TaskState.Shutdown
+                && IsUnsupported(assigned, state, assignment.Restrictions, lacksTeams, lacksPods, lacksDrivers);
+            return assignment with { Desired = mustStop ? TaskState.Shutdown : wanted };
+        }
     }
+
+    /// <summary>Includes the delayed stops, because a delay can end without a change to the task.</summary>
+    private static IEnumerable<string> KeysToCompare(
+        AssignmentView view, TaskMap tasks, ImmutableHashSet<string> outdated)
+    {
+        var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
+        var others = outdated.Union(view.Held);
+        return others.IsEmpty ? changed : changed.Union(others).Order(StringComparer.Ordinal);
+    }
+
+    /// <summary>A suspension begins only when the delay of the stop ends, so the agent must learn that too.</summary>
+    private static bool HasNewInstructions(ServiceTask? previous, ServiceTask? task, bool delayChanged) =>
+        task?.Suspension != previous?.Suspension || task?.StartsAfter != previous?.StartsAfter
+        || (delayChanged && task?.Suspension is not null);
 
     private static bool IsUnsupported(
         ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool lacksTeams, bool lacksPods,
@@ -153,18 +160,14 @@ internal static class AssignmentDiff
         _ => task.Desired,
     };
 
-    /// <summary>
-    /// An agent downgraded to 0.2 after the placement would create the container with the default namespace's volumes
-    /// and without its security settings. It ends the task instead, and the scheduler places the replacement.
-    /// </summary>
+    /// <summary>An agent downgraded to 0.2 after the placement would create the container with the default namespace's
+    /// volumes and without its security settings. It ends the task instead, so that it is rescheduled.</summary>
     private static bool NeedsIsolation(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
         task.Status.State is not (TaskState.Starting or TaskState.Running)
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
-    /// <summary>
-    /// Version 0.2 would leave sidecars unsupervised, skip probes and hooks, and show secret variables, so such
-    /// a task ends in any state. Other features have taken effect once the container starts.
-    /// </summary>
+    /// <summary>Version 0.2 would leave sidecars unsupervised, skip probes and hooks, and show secret variables, so
+    /// such a task ends in any state. Other features have taken effect once the container starts.</summary>
     private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
         NeedsPodsWhileRunning(spec)
         || (task.Status.State is not (TaskState.Starting or TaskState.Running) && NeedsPodsToStart(spec, state));
@@ -178,10 +181,8 @@ internal static class AssignmentDiff
         PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.UsesPodFields(state, spec.Template)
         || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods);
 
-    /// <summary>
-    /// Version 0.2 would wait forever for the values of driver secrets. A started task ends only if it has
-    /// secret variables, whose values that agent would lack for probes.
-    /// </summary>
+    /// <summary>Version 0.2 would wait forever for the values of driver secrets. A started task ends only if it has
+    /// secret variables, whose values that agent would lack for probes.</summary>
     private static bool NeedsSecretDrivers(ServiceTask task, StateSnapshot state)
     {
         var template = state.SpecOf(task).Template;
@@ -211,7 +212,8 @@ internal static class AssignmentDiff
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            // A version 0.3 leader would replace the task, wrongly assuming that its partitioned node has stopped it.
+            // The "exclusive" label makes a partitioned node stop the task. An implied one is dropped only after the
+            // upgrade: a version 0.3 leader would replace the task, wrongly assuming that its node has stopped it.
             ServiceLabels = state.Format >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
@@ -229,7 +231,7 @@ internal static class AssignmentDiff
             HostPorts =
             [
                 .. ports.Where(port => port is { Mode: PublishMode.Host, PublishedEnd: 0 }
-                    // For a task with addresses, the scheduler has chosen the port number: see the grant.
+                    // For a task with addresses, the scheduler has chosen the port number, which is in task.Grant.
                     && (port.Published > 0 || task.Addresses.IsEmpty)),
                 .. task.Grant?.Ports ?? [],
             ],

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>The network helper's loop that restarts the proxy, whether or not the daemon runs.</summary>
+/// <summary>Restarts the node's reverse proxy. Runs in the network helper process, which outlives the daemon.</summary>
 internal static class ProxyWatchdog
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);

@@ -13,10 +13,8 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     private static readonly Backoff Backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(8), Jitter: 0.5);
     private static readonly TimeSpan MinCap = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// The backoff during a leader election. It is short so that nodes reach the new leader quickly. It grows every
-    /// <see cref="AttemptsPerStep"/> attempts, because all nodes retry at once.
-    /// </summary>
+    /// <summary>Short, so that nodes quickly reach the new leader after an election. It grows every
+    /// <see cref="AttemptsPerStep"/> attempts, because all nodes retry at once.</summary>
     private static readonly Backoff ElectionBackoff =
         new(TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(3), Jitter: 0.5);
     private const int AttemptsPerStep = 20;
@@ -54,7 +52,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         _order.Count < 2 ? ClusterConnector.ConnectTimeout : ConnectBackoff.Delay(_failures / _order.Count + 1, 0);
 
     /// <summary>The settings are from a stale leader: this node has seen a higher term, even in a past run.</summary>
-    /// <remarks>A cluster restore resets the Raft terms, so they compare only within one incarnation.</remarks>
+    /// <remarks>A cluster restore starts a new incarnation, which resets the Raft terms.</remarks>
     public bool IsStale(SessionSettings settings) =>
         settings.Incarnation == Settings.Incarnation && settings.Term < Settings.Term;
 
@@ -91,7 +89,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     public void RecordRedirect(string leader)
     {
         _redirect = leader;
-        _electionAttempts = _order.Count + 1;
+        _electionAttempts = _order.Count + 1; // an election may be in progress
     }
 
     /// <summary>
@@ -106,18 +104,18 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         (_redirect, _hasSession) = ("", false);
         if (_order.FirstOrDefault() is { } first && first == tried)
             Volatile.Write(ref _order, _order.RemoveAt(0).Add(first));
-        if (leader.Length > 0 && leader != tried && !wasTryOnce)
-        {
-            Volatile.Write(ref _tryOnce, leader);
-            return TimeSpan.Zero;
-        }
-        if (Interlocked.Exchange(ref _suggested, null) is { } suggested)
-        {
-            Volatile.Write(ref _tryOnce, suggested);
-            return TimeSpan.Zero;
-        }
+        var followsRedirect = leader.Length > 0 && leader != tried && !wasTryOnce;
+        if ((followsRedirect ? leader : Interlocked.Exchange(ref _suggested, null)) is not { } next)
+            return NextBackoff(random);
+        Volatile.Write(ref _tryOnce, next);
+        return TimeSpan.Zero;
+    }
+
+    private TimeSpan NextBackoff(double random)
+    {
         _failures++;
-        var delay = (Backoff with { Cap = MaxDelay }).Delay(Math.Max(1, _failures / Math.Max(1, _order.Count)), random);
+        var rounds = Math.Max(1, _failures / Math.Max(1, _order.Count));
+        var delay = (Backoff with { Cap = MaxDelay }).Delay(rounds, random);
         if (_electionAttempts == 0)
             return delay;
         _electionAttempts--;

@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// The reconcile loop of one task, like a kubelet's pod worker. Runs the steps that <see cref="TaskStepper"/> chooses,
-/// one at a time. Fencing stops the task regardless of its desired state, and cancels calls that would delay the stop.
+/// The reconcile loop of one task, like a kubelet's pod worker: runs the steps that <see cref="TaskStepper"/> chooses,
+/// one at a time. To fence a task is to stop it at once, whatever its desired state, as during a network partition.
 /// </summary>
 internal sealed class TaskRunner(
     TaskAndContainer initial, AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events)
@@ -19,10 +19,10 @@ internal sealed class TaskRunner(
     private readonly TaskCompletionSource _hasContainer = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskAndContainer _view = initial;
 
-    // Each is null or cancels the running runtime call. EndWaits decides when.
-    private CancellationTokenSource? _abortOnShutdown;
-    private CancellationTokenSource? _abortOnEnd;
-    private CancellationTokenSource? _abortOnFence;
+    // At most one is set: it cancels the running runtime call at the event that makes the call obsolete.
+    private CancellationTokenSource? _abortOnShutdown; // the task has ended or should stop, for any reason
+    private CancellationTokenSource? _abortOnEnd; // the task has ended or is fenced
+    private CancellationTokenSource? _abortOnFence; // the task is fenced, and its container is not stopped yet
     private DateTimeOffset _inspectedAt;
     private bool _inspectionRequested;
 
@@ -60,7 +60,6 @@ internal sealed class TaskRunner(
     /// <inheritdoc cref="TaskRecord.AtHostShutdown"/>
     public void EndWithHost() => ApplyCommand(view => view with { Task = view.Task.AtHostShutdown() });
 
-    /// <summary>Stops the task immediately, regardless of its desired state.</summary>
     public void Fence(string reason) => ApplyCommand(view =>
         view with { Task = view.Task with { Fenced = reason, RetryAt = null } });
 
@@ -153,15 +152,7 @@ internal sealed class TaskRunner(
                 Update(view => PodProgress.Inspected(view, containers, agent.Moment));
                 return;
             }
-            // StartMember starts a pod's pause container, init container or sidecar.
-            if (call is Step.Start or StartMember { IsRestart: false } or RestartTask
-                && ReasonToWait(task.Assignment) is { } reason)
-                throw new RuntimeException(RuntimeFailure.Pending, reason);
-            // A restarted daemon must know why the container stopped or started, even if no manager is reachable.
-            if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
-                events.SaveNow();
-            if (call is RestartTask)
-                await BeforeRestart(task, abort.Token);
+            await BeforeCallAsync(call, task, abort.Token);
             var found = await calls.ExecuteAsync(task, call, abort.Token);
             Update(view => TaskProgress.Succeed(view, call, found));
         }
@@ -171,13 +162,7 @@ internal sealed class TaskRunner(
         }
         catch (RuntimeException e)
         {
-            Update(view =>
-            {
-                var failed = TaskProgress.Fail(view, call, e, agent.Moment);
-                return _retryRequested && e.Failure == RuntimeFailure.Pending
-                    ? failed with { Task = failed.Task with { RetryAt = null } }
-                    : failed;
-            });
+            Update(view => AfterFailure(view, call, e));
             events.CallFailed(TaskId, call, e);
         }
         finally
@@ -187,49 +172,71 @@ internal sealed class TaskRunner(
         }
     }
 
-    /// <summary>Records the start of a call, and registers its token for the events that must cancel it.</summary>
+    /// <exception cref="RuntimeException">Pending: the call would start a container that must still wait</exception>
+    private async Task BeforeCallAsync(Step.Call call, TaskRecord task, CancellationToken ct)
+    {
+        var isStart = call is Step.Start or StartMember { IsRestart: false } or RestartTask;
+        if (isStart && ReasonToWait(task.Assignment) is { } reason)
+            throw new RuntimeException(RuntimeFailure.Pending, reason);
+        // A restarted daemon must know why the container stopped or started, even if no manager is reachable.
+        if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
+            events.SaveNow();
+        if (call is RestartTask)
+            await BeforeRestart(task, ct);
+    }
+
+    private TaskAndContainer AfterFailure(TaskAndContainer view, Step.Call call, RuntimeException error)
+    {
+        var failed = TaskProgress.Fail(view, call, error, agent.Moment);
+        var skipsBackoff = _retryRequested && error.Failure == RuntimeFailure.Pending;
+        return skipsBackoff ? failed with { Task = failed.Task with { RetryAt = null } } : failed;
+    }
+
+    /// <summary>Records that a call begins. A container start also records the host's boot ID.</summary>
     private TaskRecord Begin(Step.Call call, CancellationTokenSource abort)
     {
         Update(view => TaskProgress.Begin(view, call));
-        if (call is Step.Start or StartMember)
-        {
-            var boot = agent.Uptime().Boot;
-            if (boot != View.Task.Boot)
-                Update(view => view with { Task = view.Task with { Boot = boot } });
-        }
+        if (call is Step.Start or StartMember && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
+            Update(view => view with { Task = view.Task with { Boot = boot } });
         lock (_lock)
         {
             _retryRequested = false;
             if (call is Step.Inspect or InspectPod)
                 (_inspectionRequested, _inspectedAt) = (false, agent.Now);
-            if (call is Step.Prepare or StopSidecar)
-                _abortOnShutdown = abort;
-            if (call is Step.Start or StartMember or RestartTask)
-                _abortOnEnd = abort;
-            if (call is Step.Inspect or InspectPod or SuspendTask
-                || (call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task)))
-                _abortOnFence = abort;
+            RegisterAbort(call, abort);
             EndObsoleteWaits();
             return _view.Task;
         }
     }
 
+    /// <summary>Chooses the event, if any, that cancels the call. Requires the lock.</summary>
+    private void RegisterAbort(Step.Call call, CancellationTokenSource abort)
+    {
+        var isGracefulStop = call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task);
+        if (call is Step.Prepare or StopSidecar)
+            _abortOnShutdown = abort;
+        if (call is Step.Start or StartMember or RestartTask)
+            _abortOnEnd = abort;
+        if (call is Step.Inspect or InspectPod or SuspendTask || isGracefulStop) // these would delay the forced stop
+            _abortOnFence = abort;
+    }
+
+    /// <summary>Waits for a signal, the step's deadline, or the debounced time of a requested inspection.</summary>
     private async Task WaitAsync(Step.Wait wait, CancellationToken ct)
     {
-        var now = agent.Now;
-        var until = wait.Until;
+        var (now, until, inspectAt) = (agent.Now, wait.Until, _inspectedAt + Debounce);
         bool mustInspect;
-        lock (_lock)
+        lock (_lock) // a timed wait is cut short only while the runtime is responsive (IsWatching)
             mustInspect = _inspectionRequested && (until is null || wait.IsWatching);
-        if (mustInspect && (now < _inspectedAt || now >= _inspectedAt + Debounce))
+        if (mustInspect && (now >= inspectAt || now < _inspectedAt)) // the clock may have been set back
         {
             lock (_lock)
                 _inspectionRequested = false;
             Update(TaskProgress.Invalidate); // forgets the container's state, so that it is inspected again
             return;
         }
-        if (mustInspect && (until is null || until > _inspectedAt + Debounce))
-            until = _inspectedAt + Debounce;
+        if (mustInspect && (until is null || until > inspectAt))
+            until = inspectAt;
         if (until is null)
             await _signal.WaitAsync(ct);
         else
@@ -247,7 +254,7 @@ internal sealed class TaskRunner(
         _signal.Set();
     }
 
-    /// <summary>Completes or cancels the waits that the current state has made obsolete. Requires the lock.</summary>
+    /// <summary>Completes <see cref="ContainerCreated"/> and cancels an obsolete call. Requires the lock.</summary>
     private void EndObsoleteWaits()
     {
         var hasContainer = _view.Task.IsPod

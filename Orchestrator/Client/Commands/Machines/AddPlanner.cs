@@ -62,7 +62,7 @@ internal sealed class AddPlanner(
     private readonly Dictionary<IPAddress, string> _plannedAddresses = [];
 
     /// <param name="name">the host as the user named it</param>
-    /// <param name="facts">what a script found on the host: its programs, addresses and configuration</param>
+    /// <param name="facts">what host.sh found on the host; <c>Has</c> tests for a program or a finding</param>
     /// <param name="info">null if no daemon responds</param>
     /// <exception cref="CliException">all reasons why the host cannot be added</exception>
     public AddPlan Plan(string name, MachineFacts facts, InfoDto? info, bool initsCluster)
@@ -72,26 +72,13 @@ internal sealed class AddPlanner(
         List<string> problems = [], warnings = [];
         var joinStep = asManagers ? MembershipStep.JoinAsManager : MembershipStep.JoinAsWorker;
         var step = initsCluster ? MembershipStep.Init : joinStep;
-        if (info is null && facts.Has("membership"))
-            problems.Add("The host has the state of a cluster in /var/lib/swarmnet, but no daemon responds. "
-                + "Start it with \"systemctl start swarmnet\", or delete the state.");
-        if (info is not null && facts.RunningDigest.Length == 0)
-            problems.Add("A daemon runs outside the systemd service. Stop it first.");
+        CheckDaemon(facts, info, problems);
         var installation = Installation.Plan(facts, binaries, problems);
         if (installation?.Warning is { } warning)
             warnings.Add(warning);
         var packages = PackagesOf(facts, problems, warnings);
         CheckSystem(facts, problems, warnings);
-        if (step != MembershipStep.JoinAsWorker && facts.Has("cluster-port") && !facts.Has("listen-addr"))
-            problems.Add("TCP port 2377 is in use, perhaps by Docker's swarm mode. Free it, or set \"listen-addr\" in "
-                + "/etc/swarmnet/swarmnet.json.");
-        // On a manager, advertise-addr in the daemon's configuration would override the flag at the next start.
-        var isConfigured = step != MembershipStep.JoinAsWorker && facts.Has("advertise-addr");
-        if (isConfigured && advertise is not null)
-            warnings.Add("the daemon's own advertise-addr setting applies instead of --advertise-addr");
-        var address = !isConfigured && (initsCluster || advertise is not null) ? AddressOf(facts, problems) : null;
-        if (address is not null && OwnerOf(address) is { } owner)
-            problems.Add($"{owner} has the same address, {address}. Choose another with --advertise-addr SUBNET.");
+        var address = PlanAddress(facts, step, problems, warnings);
         var hostname = info?.Name is { Length: > 0 } configured ? configured : facts.Hostname;
         CheckHostname(hostname, problems);
         Installation.ThrowIfAny(problems);
@@ -111,6 +98,34 @@ internal sealed class AddPlanner(
     /// <summary>The addresses from which a host may connect to the other nodes.</summary>
     public IEnumerable<IPAddress> CandidateAddresses(MachineFacts facts) =>
         facts.Addresses.Where(Matches).Select(local => local.Address);
+
+    private static void CheckDaemon(MachineFacts facts, InfoDto? info, List<string> problems)
+    {
+        if (info is null && facts.Has("membership"))
+            problems.Add("The host has the state of a cluster in /var/lib/swarmnet, but no daemon responds. "
+                + "Start it with \"systemctl start swarmnet\", or delete the state.");
+        if (info is not null && facts.RunningDigest.Length == 0)
+            problems.Add("A daemon runs outside the systemd service. Stop it first.");
+    }
+
+    /// <summary>Checks a manager's port, and chooses <see cref="AddPlan.Advertise"/>.</summary>
+    private IPAddress? PlanAddress(
+        MachineFacts facts, MembershipStep step, List<string> problems, List<string> warnings)
+    {
+        var isManager = step != MembershipStep.JoinAsWorker;
+        if (isManager && facts.Has("cluster-port") && !facts.Has("listen-addr"))
+            problems.Add("TCP port 2377 is in use, perhaps by Docker's swarm mode. Free it, or set \"listen-addr\" in "
+                + "/etc/swarmnet/swarmnet.json.");
+        // On a manager, advertise-addr in the daemon's configuration would override the flag at the next start.
+        var isConfigured = isManager && facts.Has("advertise-addr");
+        if (isConfigured && advertise is not null)
+            warnings.Add("the daemon's own advertise-addr setting applies instead of --advertise-addr");
+        var needsAddress = !isConfigured && (step == MembershipStep.Init || advertise is not null);
+        var address = needsAddress ? AddressOf(facts, problems) : null;
+        if (address is not null && OwnerOf(address) is { } owner)
+            problems.Add($"{owner} has the same address, {address}. Choose another with --advertise-addr SUBNET.");
+        return address;
+    }
 
     private void CheckHostname(string hostname, List<string> problems)
     {
@@ -164,8 +179,7 @@ internal sealed class AddPlanner(
                 warnings.Add("overlay traffic is not encrypted without wireguard-tools");
             return [];
         }
-        packages.AddRange(Missing("wg", "wireguard-tools"));
-        packages.AddRange(Missing("restic", "restic"));
+        packages.AddRange([.. Missing("wg", "wireguard-tools"), .. Missing("restic", "restic")]);
         packages.AddRange(Missing("update-ca-certificates", "ca-certificates"));
         // Only recommended by docker.io, but on such a kernel no container starts without it.
         if (needsDocker && facts.Has("apparmor"))

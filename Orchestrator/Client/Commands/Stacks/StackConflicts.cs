@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Finds missing external objects, and names that belong to objects outside the stack. Pure.</summary>
 internal static class StackConflicts
 {
-    /// <param name="steps">computed from the plan and the state</param>
+    /// <param name="steps">the changes that would bring the cluster's state in line with the plan</param>
     public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackSteps steps) =>
     [
         .. Networks(plan, state),
@@ -28,21 +28,20 @@ internal static class StackConflicts
         string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
 
     /// <summary>Services in which a mount would change between a named volume and a host path or NFS share.</summary>
-    public static IEnumerable<ServiceSpecDto> StorageChanges(StackSteps steps)
-    {
-        return steps.Services.Where(step => step.Before is { } before && Storage(before.Spec)
-                .Select(mount => mount with { IsNamed = !mount.IsNamed }).Intersect(Storage(step.Wanted)).Any())
-            .Select(step => step.Wanted);
+    public static IEnumerable<ServiceSpecDto> StorageChanges(StackSteps steps) =>
+        from step in steps.Services
+        where step.Before is { } before && Storage(before.Spec)
+            .Any(old => Storage(step.Wanted).Contains(old with { IsNamed = !old.IsNamed }))
+        select step.Wanted;
 
-        static IEnumerable<(string? Container, string? Target, bool IsNamed)> Storage(ServiceSpecDto spec) =>
-            from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(item => (item.Name, item.ContainerSpec))
-                .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
-            from mount in container.ContainerSpec?.Mounts ?? []
-            let driver = mount.VolumeOptions?.DriverConfig
-            where mount.Type is "bind" or "volume" && driver?.Name != PodNames.ScratchDriver
-            select (container.Name, mount.Target,
-                mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs");
-    }
+    private static IEnumerable<(string? Container, string? Target, bool IsNamed)> Storage(ServiceSpecDto spec) =>
+        from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(item => (item.Name, item.ContainerSpec))
+            .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
+        from mount in container.ContainerSpec?.Mounts ?? []
+        let driver = mount.VolumeOptions?.DriverConfig
+        where mount.Type is "bind" or "volume" && driver?.Name != PodNames.ScratchDriver // not an emptyDir
+        select (container.Name, mount.Target,
+            mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs");
 
     public static CliException StorageChangeError(IReadOnlyList<ServiceSpecDto> services) => new(
         ExitCode.Conflict, $"{Describe(services)} would start on other data, so nothing was sent",
@@ -53,6 +52,7 @@ internal static class StackConflicts
     public static string SubjectOf(PlannedService service) =>
         StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}";
 
+    /// <summary>An external network has no create request. A shared one belongs to no stack.</summary>
     private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
     {
         foreach (var (name, request, location) in plan.Networks.Where(network => !network.IsShared))
@@ -123,6 +123,7 @@ internal static class StackConflicts
         ? "remove it, or choose another name"
         : "set external: true to use it, or choose another name";
 
+    /// <summary>A service name is an object of its own, like a Kubernetes Service.</summary>
     private static IEnumerable<ComposeProblem> Names(StackPlan plan, StackSteps steps)
     {
         foreach (var (planned, step) in plan.ServiceNames.Zip(steps.Names))

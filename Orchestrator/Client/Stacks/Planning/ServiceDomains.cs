@@ -19,7 +19,7 @@ internal static class ServiceDomains
             if ((GatewayRules.IsProxyOption(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
-        // The preview may have to omit these labels, so the managers would validate them too late.
+        // The managers' preview of a deployment may have to omit these labels, so they would be validated too late.
         foreach (var problem in GatewayRules.InvalidLabels(labels))
             service.Error(Labels, problem);
         labels = RenameCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
@@ -75,12 +75,12 @@ internal static class ServiceDomains
             return labels;
         }
         int[] exposed = [.. service.Texts(Expose).SelectMany(text => TcpPorts(text, service)).Distinct()];
-        var published = (spec.EndpointSpec?.Ports ?? []).Where(port => port.Protocol is null or "tcp")
-            .Select(port => port.TargetPort);
         if (exposed.Length == 0)
             return labels;
+        var published = (spec.EndpointSpec?.Ports ?? []).Where(port => port.Protocol is null or "tcp");
         var isExplicit = domains.All(route => route.Port > 0) || labels.ContainsKey(GatewayOptions.Port.Label);
-        if (isExplicit || HttpOptions.Ports.Read(labels).Length == 1 || published.Distinct().Count() == 1)
+        if (isExplicit || HttpOptions.Ports.Read(labels).Length == 1
+            || published.DistinctBy(port => port.TargetPort).Count() == 1) // a single port needs no choice
             return labels;
         var chosen = exposed is [var only] ? only : Array.Find(exposed, port => port == GatewayRules.HttpPort);
         if (chosen > 0)

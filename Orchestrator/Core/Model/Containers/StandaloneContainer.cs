@@ -72,10 +72,7 @@ public sealed record UnplacedVolume : IStoreObject
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>
-/// The only row of its table. Every placement of a standalone container updates it, so the log refuses a placement that
-/// was decided without seeing the one before it.
-/// </summary>
+/// <summary>A single row that every container placement updates, so that concurrent placements conflict.</summary>
 [MessagePackObject]
 public sealed record StandaloneSequence : IStoreObject
 {

@@ -3,10 +3,8 @@ namespace Orchestrator.Core.Model;
 /// <summary>When a node pulls the image of a new task.</summary>
 public enum PullPolicy
 {
-    /// <summary>
-    /// Every time, because the tag may have moved. If the registry does not respond, the local image is used. A local
-    /// image that is pinned to a digest is not pulled again.
-    /// </summary>
+    /// <summary>Every time, because the tag may have moved, unless the local image is pinned to a digest. If the
+    /// registry does not respond, the local image is used.</summary>
     Always = 0,
 
     /// <summary>Only if the node has no image of that name.</summary>

@@ -3,12 +3,14 @@ using System.Globalization;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
-/// <remarks>Service templates use the smaller "portable" syntax; the CLI's <c>--format</c> uses the full one.</remarks>
+/// <param name="isPortable">true for service templates, which an older agent may expand: accepts exactly its syntax of
+/// fields, strings, calls, pipes, parentheses and <c>if</c>. False for the CLI's richer <c>--format</c></param>
+/// <param name="check">receives each field of the dot and each call, and throws to reject it</param>
 public sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
 {
     private readonly ImmutableArray<TemplatePiece> _pieces = TemplateLexer.Split(source, isPortable);
     private int _nextPiece;
-    private TemplateAction _action = new([], 0, 0);
+    private TemplateAction _action = new([], 0, 0); // the current {{ }}
     private int _nextToken;
 
     private int MaxBlockDepth => isPortable ? 200 : 32;
@@ -27,9 +29,6 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         _ => !isPortable,
     };
 
-    /// <param name="isPortable">accept exactly the syntax that older agents accept, because another node may expand
-    /// the template: fields of the dot, strings, calls, pipes, parentheses and <c>if</c></param>
-    /// <param name="check">receives each field of the dot and each call, and throws to reject it</param>
     /// <exception cref="TemplateException">the template is not valid</exception>
     public static ImmutableArray<TemplateNode> Parse(string text, bool isPortable, Action<TemplateNode> check)
     {
@@ -76,15 +75,12 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         var variables = keyword == "range" ? ParseVariables() : [];
         var condition = ParseRestOfAction();
         var block = new BlockNode(keyword, variables, condition, ParseList(depth, out var closer), [], position);
+        if (closer == "else" && IsAtChainedBlock)
+            return block with { Else = [ParseBlock(depth + 1)] }; // consumes the {{end}} of both blocks
+        if (closer == "else" && Next is not null)
+            throw new TemplateException("nothing can follow else", Position);
         if (closer == "else")
-        {
-            // A chained block consumes the {{end}} of both. Older agents do not check the token kind of its "if".
-            if (isPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" })
-                return block with { Else = [ParseBlock(depth + 1)] };
-            if (Next is not null)
-                throw new TemplateException("nothing can follow else", Position);
             block = block with { Else = ParseList(depth, out closer) };
-        }
         return closer switch
         {
             null when isPortable => throw new TemplateException(
@@ -95,6 +91,10 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
             _ => block,
         };
     }
+
+    /// <summary>As in <c>else if</c>. Older agents do not check the token kind of that <c>if</c>.</summary>
+    private bool IsAtChainedBlock =>
+        isPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" };
 
     /// <summary>The optional <c>$value :=</c> or <c>$key, $value :=</c> of a range.</summary>
     private ImmutableArray<string> ParseVariables()
@@ -125,20 +125,13 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         return node;
     }
 
+    /// <param name="piped">the previous stage of the pipeline, which becomes the last argument</param>
     private TemplateNode ParseCommand(int depth, TemplateNode? piped)
     {
         var position = Position;
-        if (Next is { Kind: TemplateTokenKind.Name, Text: var name }
-            && (isPortable || name is not ("true" or "false")))
-        {
-            _nextToken++;
-            var arguments = ImmutableArray.CreateBuilder<TemplateNode>();
-            while (IsAtOperand)
-                arguments.Add(ParseOperand(depth));
-            if (piped is not null)
-                arguments.Add(piped);
-            return Checked(new CallNode(name, arguments.ToImmutable(), position));
-        }
+        var isBoolean = !isPortable && Next is { Text: "true" or "false" };
+        if (Next is { Kind: TemplateTokenKind.Name } && !isBoolean)
+            return ParseCall(depth, piped, position);
         var node = IsAtOperand ? ParseOperand(depth) : throw Unexpected();
         if (piped is not null)
         {
@@ -149,6 +142,16 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         return IsAtOperand
             ? throw new TemplateException("this is not a function: it takes no arguments", position)
             : node;
+    }
+
+    private TemplateNode ParseCall(int depth, TemplateNode? piped, int position)
+    {
+        var (name, arguments) = (Take().Text, ImmutableArray.CreateBuilder<TemplateNode>());
+        while (IsAtOperand)
+            arguments.Add(ParseOperand(depth));
+        if (piped is not null)
+            arguments.Add(piped);
+        return Checked(new CallNode(name, arguments.ToImmutable(), position));
     }
 
     private TemplateNode ParseOperand(int depth)

@@ -3,10 +3,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Primitives.Tunnels;
 
-/// <summary>
-/// Blocking reads and writes on a file descriptor, which stays open. The console's streams are no substitute: they
-/// edit the lines of a terminal, and ignore a closed pipe.
-/// </summary>
+/// <summary>Blocking I/O on a file descriptor, which stays open. Unlike the console's streams, it neither edits a
+/// terminal's lines nor ignores a closed pipe.</summary>
 public sealed class DescriptorStream(int descriptor) : ForwardStream
 {
     /// <summary>The <see cref="Exception.HResult"/> of a write to a pipe without a reader.</summary>

@@ -9,8 +9,8 @@ using Orchestrator.Manager.Api.Engines;
 namespace Orchestrator.Manager.Api.Containers;
 
 /// <summary>
-/// Chooses the node of a new standalone container. Its linked containers, networks, image, volumes and bind mounts each
-/// limit the nodes (a requirement), and the scheduler chooses among those that meet all requirements. Pure.
+/// Chooses the node for <c>docker run</c>. The container's links, networks, image, volumes and bind mounts each limit
+/// the nodes (a requirement), and the scheduler chooses among those that meet all requirements. Pure.
 /// </summary>
 /// <param name="surveys">the containers, image, volumes and networks of each engine that responded</param>
 /// <param name="unreachable">the error of each engine that did not respond</param>
@@ -19,7 +19,7 @@ internal sealed class ContainerPlanner(
     ContainerRequest request, IReadOnlyDictionary<NodeId, NodeSurvey> surveys,
     IReadOnlyDictionary<NodeId, string> unreachable, NodeId? self)
 {
-    /// <summary>Compose creates a container's replacement, with the same labels, before it stops the old one.</summary>
+    /// <summary>Shared with the predecessor: Compose creates a replacement before it stops the old container.</summary>
     private static readonly string[] ComposeIdentity =
         ["com.docker.compose.project", "com.docker.compose.service", "com.docker.compose.container-number"];
 
@@ -30,22 +30,13 @@ internal sealed class ContainerPlanner(
         RequireFreeName(state);
         var predecessor = PredecessorOf(state);
         var requirements = RequirementsOf(state, predecessor);
-        var spec = request.Spec with
-        {
-            Template = request.Spec.Template with
-            {
-                Networks =
-                [
-                    .. request.Networks.Select(name => NetworkIds.InCluster(state, name)).OfType<SwarmNetwork>()
-                        .Distinct().Select(network => new NetworkAttachment { Network = network.Key }),
-                ],
-            },
-        };
+        var spec = request.Spec with { Template = request.Spec.Template with { Networks = [.. Attachments(state)] } };
         // Testcontainers connects to published ports on the host of its Docker socket.
         var preferred = spec.Template.Container.Labels.ContainsKey("org.testcontainers") ? self : predecessor?.NodeId;
+        var withoutPredecessor = // its resources and ports are available to its replacement
+            predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!;
         var placement = ContainerPlacement.Choose(
-            predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!,
-            spec, node => RejectionOf(node, requirements), preferred, id, usage);
+            withoutPredecessor, spec, node => RejectionOf(node, requirements), preferred, id, usage);
         var chosen = placement.Node?.Id ?? throw NoNode(placement.Refusals);
         return new StandaloneContainer
         {
@@ -71,6 +62,10 @@ internal sealed class ContainerPlanner(
             : Change.Create(new StandaloneSequence { Meta = planned.Meta }),
     ];
 
+    private IEnumerable<NetworkAttachment> Attachments(StateSnapshot state) => request.Networks
+        .Select(name => NetworkIds.InCluster(state, name)).OfType<SwarmNetwork>().Distinct()
+        .Select(network => new NetworkAttachment { Network = network.Key });
+
     private static ApiException NoNode(ImmutableArray<string> refusals)
     {
         const int Shown = 10;
@@ -88,7 +83,7 @@ internal sealed class ContainerPlanner(
         foreach (var volume in request.Volumes)
             if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
                 requirements.Add(requirement);
-        // On another node the engine would create host paths as empty directories.
+        // Last, as it yields to all other requirements. Another node would create host paths as empty directories.
         if (request.MountsHostPaths && (predecessor?.NodeId ?? self) is { } hostId
             && state.Node(hostId) is { Description.RunsImages: true } host && IsEligible(host, requirements))
             requirements.Add(new Requirement([hostId],
@@ -149,7 +144,7 @@ internal sealed class ContainerPlanner(
             : throw ApiException.Bad($"network {name} not found{UnreachableNote}");
     }
 
-    /// <returns>null unless only workers have the image, and it did not come from a registry</returns>
+    /// <summary>Requires a node with the image if no other can get it: it is on no manager and no registry.</summary>
     private Requirement? WithImage(StateSnapshot state) =>
         NodesWhere(survey => survey.Image is not null) is { Count: > 0 } nodes
         && nodes.All(node => state.Node(node)?.Spec.Role != NodeRole.Manager
@@ -163,7 +158,7 @@ internal sealed class ContainerPlanner(
         StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
     {
         var nodes = NodesWithVolume(state, name);
-        // The cluster tracks each node's copy of a volume. Ignore copies that a restore, move or reset has replaced.
+        // A copy is a volume's data on one node. Ignore copies that a restore, move or reset has replaced.
         var current = CurrentCopies.Of(state, name);
         if (current.Length > 0)
         {
@@ -174,16 +169,20 @@ internal sealed class ContainerPlanner(
         if (predecessor is not null && nodes.Contains(predecessor.NodeId)
             && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
             return OnVolumeNodes(state, name, [predecessor.NodeId], others);
-        // Then the copy that all tasks use, like a bound local PersistentVolume, unless the request excludes its node.
-        // If that node was removed, the copy counts only while no other node has the volume.
-        if (current is [{ IsBound: true } bound]
-            && (state.Node(bound.NodeId) is { } owner ? IsEligible(owner, others) : nodes.Count == 1))
-        {
-            var isUp = state.Node(bound.NodeId) is { IsDown: false };
-            var advice = isUp ? "" : $" ({VolumeAdvice.Lost(EngineNames.Arguments(name))})";
-            return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}{advice}");
-        }
+        // Then the only valid copy, which is bound to its node like a local PersistentVolume.
+        if (current is [{ IsBound: true } bound] && MustUse(bound.NodeId))
+            return OnBoundCopy(state, name, bound);
         return OnVolumeNodes(state, name, nodes, others);
+
+        // The request may exclude the node. If the node was removed, it counts only while no other has the volume.
+        bool MustUse(NodeId id) => state.Node(id) is { } owner ? IsEligible(owner, others) : nodes.Count == 1;
+    }
+
+    private static Requirement OnBoundCopy(StateSnapshot state, string name, Volume bound)
+    {
+        var isUp = state.Node(bound.NodeId) is { IsDown: false };
+        var advice = isUp ? "" : $" ({VolumeAdvice.Lost(EngineNames.Arguments(name))})";
+        return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}{advice}");
     }
 
     /// <summary>Requires one of the nodes. Refuses to guess between eligible nodes with separate data.</summary>
@@ -215,7 +214,7 @@ internal sealed class ContainerPlanner(
         return nodes;
     }
 
-    /// <summary>Version 0.2 and earlier report no volumes.</summary>
+    /// <summary>Throws if the volume may be on a node of version 0.2 or earlier, which reports no volumes.</summary>
     private void RequireVolumeReports(StateSnapshot state, string name, List<Requirement> others)
     {
         var eligible = state.Nodes.Values.Where(node => node.Description.RunsImages && IsEligible(node, others));

@@ -27,6 +27,7 @@ internal static class RouteMapper
         return routes.Select(route =>
         {
             var ofGateway = gateway.Of(service, route);
+            // The first problem that breaks the route wins. Any other problem of the gateway becomes a warning then.
             var problem = new[] { ofGateway, health.OfBackend(route), health.OfCertificate(route) }
                 .FirstOrDefault(found => found is { IsServed: false }) ?? ofGateway;
             string[] extraWarnings = ofGateway is not null && ofGateway != problem ? [ofGateway.Message] : [];

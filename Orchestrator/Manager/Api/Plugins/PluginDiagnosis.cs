@@ -13,7 +13,7 @@ internal static class PluginDiagnosis
     public static async Task<IEnumerable<Finding>> RunAsync(
         ApiContext context, ManagerContext? manager, CancellationToken ct)
     {
-        // Local plugins serve discovery. Supervised ones are the cluster's, which a manager checks on all nodes below.
+        // Local plugins serve this node's --discovery. Supervised ones are cluster-wide: a manager checks them below.
         var local = (context.Plugins?.Local ?? []).AddRange(manager is null ? context.Plugins?.Supervised ?? [] : []);
         var findings = local.Select(report => Problem(report, "this node", "it cannot do its work on this node")
             ?? new Finding(Severity.Ok, Check, $"plugin {report.Name} is running on this node"));

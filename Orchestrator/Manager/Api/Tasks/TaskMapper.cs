@@ -20,7 +20,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     private readonly Dictionary<(ServiceId, ulong), TaskSpecDto> _templates = [];
     private readonly Dictionary<NetworkId, StoredNetworkDto> _networks = [];
     private readonly Dictionary<ServiceId, ILookup<TaskId, ServiceTask>> _successors = [];
-    private readonly Dictionary<ServiceId, WriterGate> _writers = [];
+    private readonly Dictionary<ServiceId, WriterGate> _writers = []; // finds earlier tasks that write the same mount
     private readonly Dictionary<ServiceId, TaskId?> _primaries = [];
     private readonly BlockedStops _blocked = new(state);
 
@@ -90,20 +90,24 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// <summary>Whether the task's <see cref="Problem"/> is a crash loop.</summary>
     public bool IsInCrashLoop(ServiceTask task) => CrashLoop(task).Length > 0 && OtherProblem(task) is null;
 
+    /// <summary>The first of: an error, a reason not to start, a reason to stop, and any other delay.</summary>
     private string? OtherProblem(ServiceTask task)
     {
-        if (PodIdentity.ReasonToWait(state, task) is { } lost)
+        if (PodIdentity.ReasonToWait(state, task) is { } lost) // an earlier pod of its StatefulSet ordinal may run
             return lost;
         if (task.Status.Error.Length > 0)
             return task.Status.Error;
-        if (task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
-            && state.Service(task.ServiceId) is { } service
-            && (StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)) is { } wait)
-            return wait;
-        var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason;
-        return task.Eviction?.Reason ?? suspended
+        var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason; // for a volume operation
+        return StartOrder(task) ?? task.Eviction?.Reason ?? suspended
             ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task);
     }
+
+    /// <summary>Why the task waits for a dependency (Compose's depends_on) or for a replica before it.</summary>
+    private string? StartOrder(ServiceTask task) =>
+        task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
+        && state.Service(task.ServiceId) is { } service
+            ? StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)
+            : null;
 
     /// <returns>null without a role probe, the check that finds the primary among a database's replicas</returns>
     public bool? IsPrimary(ServiceTask task)
@@ -131,7 +135,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             ? $"node {node.Description.Hostname} is down: this is the task's last known state"
             : null;
 
-    /// <summary>Reports only a predecessor in another slot: within a slot, the task list shows the handover.</summary>
+    /// <summary>Why the task waits for a writer of its mount. Not within a slot: the task list shows that.</summary>
     private string? Predecessor(ServiceTask task)
     {
         if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }

@@ -6,10 +6,8 @@ using Orchestrator.Manager.Leader.Traffic;
 
 namespace Orchestrator.Manager.Api.Traffic;
 
-/// <summary>
-/// Merges the access logs of all nodes by time: first their past entries, then new ones in short batches. All buffers
-/// are bounded, so a slow client slows only the reading.
-/// </summary>
+/// <summary>Merges the access logs of all nodes by time: first their past entries, then new ones in short batches.
+/// All buffers are bounded, so a slow client slows only the reading.</summary>
 internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequest request)
 {
     private const int LinesPerNode = 16;
@@ -40,7 +38,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
             await WritePastAsync(past, write, ct);
             while (await _live.Reader.WaitToReadAsync(ct))
             {
-                if (request.Follow && _live.Reader.Count < LinesPerWrite / 2)
+                if (request.Follow && _live.Reader.Count < LinesPerWrite / 2) // no delay while there is a backlog
                     await Task.Delay(SortDelay, manager.Time, ct);
                 List<AccessLogLineDto> lines = [];
                 while (lines.Count < LinesPerWrite && _live.Reader.TryRead(out var line))
@@ -66,7 +64,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
             else if (tail.Count < request.Tail)
                 tail.Enqueue(line, (line.Time, order++));
             else
-                tail.EnqueueDequeue(line, (line.Time, order++));
+                tail.EnqueueDequeue(line, (line.Time, order++)); // drops the oldest; order breaks ties
         while (tail.TryDequeue(out var line, out _))
             await write([line]);
     }
@@ -83,16 +81,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
             while (request.Follow)
             {
                 await Task.Delay(RetryInterval, manager.Time, ct);
-                foreach (var node in TrafficPoll.NodesOf(manager.State).Where(node => !node.IsDown))
-                {
-                    if (!feeds.TryGetValue(node.Id, out var feed))
-                        feeds[node.Id] = feed = new NodeFeed(node);
-                    if (!feed.Work.IsCompleted)
-                        continue;
-                    await feed.Work;
-                    var since = feed.Newest?.AddTicks(1) ?? (request.Since > _startedAt ? request.Since : _startedAt);
-                    feed.Work = ReadNodeAsync(feed, request with { Since = since, Tail = null }, null, ct);
-                }
+                await ReconnectAsync(feeds, ct);
             }
             await Task.WhenAll(feeds.Values.Select(feed => feed.Work));
         }
@@ -101,6 +90,20 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
             await lifetime.CancelAsync();
             await Task.WhenAll(feeds.Values.Select(feed => feed.Work))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ReconnectAsync(Dictionary<NodeId, NodeFeed> feeds, CancellationToken ct)
+    {
+        foreach (var node in TrafficPoll.NodesOf(manager.State).Where(node => !node.IsDown))
+        {
+            if (!feeds.TryGetValue(node.Id, out var feed))
+                feeds[node.Id] = feed = new NodeFeed(node);
+            if (!feed.Work.IsCompleted)
+                continue;
+            await feed.Work; // rethrows an unexpected error
+            var since = feed.Newest?.AddTicks(1) ?? (request.Since > _startedAt ? request.Since : _startedAt);
+            feed.Work = ReadNodeAsync(feed, request with { Since = since, Tail = null }, null, ct);
         }
     }
 

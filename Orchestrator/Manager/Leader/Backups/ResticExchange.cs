@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Leader.Backups;
 /// <summary>The manager's end of a restic stream: receives reports while it sends heartbeats and input.</summary>
 internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 {
-    /// <summary>Longer than the agent's lease, so that restic has stopped before the manager gives up.</summary>
+    /// <summary>Longer than the agent's heartbeat timeout, so that restic stops before the manager gives up.</summary>
     private static readonly TimeSpan IdleTimeout = ResticStreamRequest.Lease * 1.5;
 
     public delegate Task Sink(ReadOnlyMemory<byte> data, CancellationToken ct);
@@ -28,9 +28,9 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         var (result, heartbeats, input) = (ReceiveAsync(stream, stop.Token), SendHeartbeatsAsync(), SendInputAsync());
         try
         {
+            var inputEndedFirst = await Task.WhenAny(result, input) == input;
             // A failure of the connection is left to the receiver, which may still get restic's own error.
-            if (await Task.WhenAny(result, input) == input && input.Exception?.InnerException is not IOException
-                && !await input)
+            if (inputEndedFirst && input.Exception?.InnerException is not IOException && !await input)
                 return new() { Error = "the dump is less than half as large as the last one", IsEmptied = true };
             return await result;
         }

@@ -24,14 +24,14 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
     {
         var message = HookMessage.Of(evt, cluster);
         var subject = $"{hook.Nats!.Subject}.{evt.Type}.{evt.Action}";
-        // Several webhooks may share a stream, and a cluster that is restored from a backup reuses cursors.
+        // The deduplication ID. Webhooks may share a stream, and a cluster restored from a backup reuses event IDs.
         var id = $"{hook.Id}:{message.Id}:{evt.At.ToUnixTimeMilliseconds()}";
         if (_link is { IsOpen: false })
             await DisposeAsync();
         if (_link is null && await ConnectAsync(ct) is { } failure)
             return HookResult.Outage(failure);
         var result = await RequestAsync(subject, id, message.Body, ct);
-        if (result.IsOutage)
+        if (result.IsOutage) // a failure of the receiver, not of this event
         {
             // This server may be cut off from the stream.
             await DisposeAsync();
@@ -56,7 +56,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
             var root = document.RootElement;
             if (!root.TryGetProperty("error", out var error))
                 return root.TryGetProperty("stream", out _) && root.TryGetProperty("seq", out _)
-                    ? new HookResult(0, "")
+                    ? new HookResult(0, "") // accepted: there is no HTTP status and no error
                     : NotAnAcknowledgement;
             var description = error.GetProperty("description").GetString();
             return error.TryGetProperty("err_code", out var code)

@@ -24,10 +24,8 @@ public sealed class LogBroker
 
     internal int PendingCount => _pending.Count;
 
-    /// <summary>
-    /// Returns the tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Ending the
-    /// enumeration early cancels the agents' requests.
-    /// </summary>
+    /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Ending the
+    /// enumeration early cancels the agents' requests.</summary>
     public IAsyncEnumerable<LogLine> ReadAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
         LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadNodeAsync(log, options, stop), _context.Time, ct);

@@ -25,7 +25,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
         return names;
     }
 
-    /// <summary>The table key of the client's view, which is added on first use. Views have negative keys.</summary>
+    /// <summary>The DNS table's key for the client's view, added on first use. Negative, unlike a network's.</summary>
     /// <param name="ns">the client's namespace; null until the managers report it: no unqualified names then</param>
     public int NumberOf(RoutedNetwork network, string? ns)
     {
@@ -35,7 +35,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
             return number;
         var (common, names) = (table.Networks[network.Number], _unqualified.GetValueOrDefault((network.Id, ns)) ?? []);
         var suffix = SuffixOf(ns);
-        // Reverse lookups return only IsTask names, and should return the unqualified ones of the client's namespace.
+        // IsTask marks the names that reverse lookups return. In its own namespace, a client gets the unqualified ones.
         foreach (var (name, addresses) in common.Names)
             names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
                 ? addresses with { IsTask = false }

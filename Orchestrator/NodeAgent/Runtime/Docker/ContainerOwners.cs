@@ -4,10 +4,8 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Reads the owners of a running container's files through its process. The engine reports them only with the files'
-/// content, and not while it extracts an archive.
-/// </summary>
+/// <summary>Reads the owners of a running container's files through <c>/proc</c>. The engine reports them only with
+/// the files' content, and not while it extracts an archive.</summary>
 internal sealed class ContainerOwners(int pid)
 {
     private const int MaxLinks = 40;

@@ -35,7 +35,6 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         try
         {
             TryEnable(watcher);
-
             // A full resync covers the changes before the subscription.
             yield return new RuntimeEvent(null);
             while (true)
@@ -81,7 +80,6 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
                 else
                     _changed.Add(taskId);
             }
-
             _wake.Writer.TryWrite(true);
         }
 
@@ -105,7 +103,6 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
                 _changed.Clear();
                 _all = _sweep = false;
             }
-
             if (due)
                 changed.UnionWith(sweep());
             return changed;

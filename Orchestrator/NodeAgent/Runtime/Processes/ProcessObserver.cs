@@ -48,7 +48,6 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         seen = seen with { StartedAt = run.StartedAt, State = ContainerState.Running, Pid = run.Pid };
         if (run.IsShimAlive)
             return seen;
-
         // The shim may have written the exit record and exited between the two checks.
         if (ExitRecord.Load(directory.ExitFile) is { } late)
             return Exited(seen, run, late);

@@ -26,8 +26,9 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
     /// <exception cref="RuntimeException">Pending: the task that owns the shared network is not running</exception>
     internal void RequireOwner(SandboxPlan sandbox)
     {
-        if (sandbox.Kind == SandboxKind.Shared
-            && (observer.Plan(sandbox.Owner) is not { } owner || observer.Observe(owner).State != ContainerState.Running))
+        if (sandbox.Kind != SandboxKind.Shared)
+            return;
+        if (observer.Plan(sandbox.Owner) is not { } owner || observer.Observe(owner).State != ContainerState.Running)
             throw new RuntimeException(
                 RuntimeFailure.Pending,
                 $"waiting for task {sandbox.Owner} to run on this node: this task shares its network");
@@ -49,8 +50,8 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
         var unsupported = task.Networks.FirstOrDefault(network => network.EngineDriver.Length > 0);
         if (unsupported is not null)
             throw Rejection(
-                $"network {unsupported.Name} uses the Docker driver {unsupported.EngineDriver}, but this node runs tasks as "
-                + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
+                $"network {unsupported.Name} uses the Docker driver {unsupported.EngineDriver}, but this node runs "
+                + "tasks as plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
         return new SandboxPlan(SandboxKind.Joined)
         {
@@ -66,10 +67,7 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
         return new SandboxPlan(SandboxKind.Alone) { Hosts = Hosts(task, address: null) };
     }
 
-    /// <summary>
-    /// Builds a container-style hosts file. The host's own file could shadow service names, and would resolve the
-    /// task's hostname to a host address.
-    /// </summary>
+    /// <summary>The host's own hosts file could shadow service names, and map the task's name to the host.</summary>
     private static ImmutableArray<string> Hosts(RuntimeTask task, string? address) =>
     [
         "127.0.0.1 localhost",

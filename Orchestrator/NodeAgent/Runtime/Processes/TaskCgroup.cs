@@ -23,7 +23,6 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
             {
                 continue;
             }
-
             Limit(PathOf(group), limits);
         }
     }
@@ -164,7 +163,6 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
             if (line is not null)
                 originals.Add($"{controller}:{mount}{line[2].TrimEnd('/')}");
         }
-
         return originals;
     }
 
@@ -186,10 +184,8 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
             TryWrite($"{PathOf(group)}/tasks", thread ?? Environment.ProcessId.ToString());
     }
 
-    /// <summary>
-    /// Excludes this process. With cgroup v1, a thread that the runtime starts during <see cref="SpawnInside"/>
-    /// stays in the group, and the supervisor would kill itself before it has saved the exit code.
-    /// </summary>
+    /// <summary>Excludes this process: in cgroup v1, a thread that .NET starts during <see cref="SpawnInside"/> stays
+    /// in the group, and the supervisor would kill itself before it has saved the exit code.</summary>
     private static IEnumerable<int> Pids(string group)
     {
         foreach (var line in ProcFiles.TryRead($"{PathOf(group)}/cgroup.procs").Split('\n'))

@@ -35,7 +35,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         {
             // Opened first, because a mount may hide the data directory.
             var taskRoot = PathOf(Track(FileCalls.OpenRoot(directory.Path)));
-            var sources = mounts.OrderBy(mount => mount.Target.Count(c => c == '/'))
+            var sources = mounts.OrderBy(mount => mount.Target.Count(c => c == '/')) // outer mounts before nested ones
                 .Select(mount => (Mount: mount, Source: OpenSource(mount))).ToList();
             foreach (var (mount, source) in sources)
                 Attach(mount, PathOf(source), taskRoot);
@@ -88,7 +88,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         for (; i < names.Length && !IsInTarget(path) && Directory.Exists(Path.Join(path, names[i])); i++)
             path = RealPath(Track(FileCalls.OpenRoot(Path.Join(path, names[i]))));
         var isMissingOnHost = i < names.Length && !IsInTarget(path) && !Path.Exists(Path.Join(path, names[i]));
-        if (isMissingOnHost && _private.Add(path))
+        if (isMissingOnHost && _private.Add(path)) // a directory that is already private needs no tmpfs
             Shadow(path, CreateEntry($"{taskRoot}/stage", isFile: false));
         var handle = Track(FileCalls.OpenRoot(path));
         for (; i < names.Length; i++)
@@ -118,7 +118,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         Mount(stage, path, LibC.MS_MOVE, $"mount a tmpfs at {path}");
         if (path == "/")
             Check(LibC.chroot(PathOf(shadow)), "change the task's root directory");
-        if (path != "/run" && !stat.Mode.HasFlag(UnixFileMode.OtherWrite))
+        if (path != "/run" && !stat.Mode.HasFlag(UnixFileMode.OtherWrite)) // /run and the likes of /tmp stay writable
             _readOnlyShadows.Add(shadow);
     }
 
