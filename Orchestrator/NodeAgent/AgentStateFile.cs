@@ -6,10 +6,8 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>
-/// The file <c>assignments</c>. It holds registry credentials, so only its owner can read it. It is only a cache that
-/// speeds up recovery: the managers send the complete set, and the runtime knows what is running.
-/// </summary>
+/// <summary>The file <c>assignments</c>. It holds registry credentials, so only its owner can read it.</summary>
+/// <remarks>Only a cache for recovery: the managers send the complete set, and the runtime knows what runs.</remarks>
 internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState> current)
 {
     public const string Name = "assignments";

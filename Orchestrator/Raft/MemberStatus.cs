@@ -20,7 +20,6 @@ public sealed record MemberStatus
 
     public ulong LastIndex { get; init; }
 
-    /// <summary>A write to the log is under way.</summary>
     public bool IsWriting { get; init; }
 
     /// <summary>The effective membership, which may be uncommitted.</summary>

@@ -10,10 +10,8 @@ internal sealed class TickClock(TimeProvider time, TimeSpan interval, Action wak
     private TimeSpan _wakePeriod = interval;
     private long _taken;
 
-    /// <summary>
-    /// Ticks since the last call. After a pause of the whole process they are capped at <paramref name="max"/>:
-    /// enough to show that time has passed, but too few to count as several elections.
-    /// </summary>
+    /// <summary>Ticks since the last call.</summary>
+    /// <param name="max">after a process pause: enough to show elapsed time, too few for several elections</param>
     public int Take(int max)
     {
         var due = (time.GetElapsedTime(_start).Ticks / _interval.Ticks) - _taken;

@@ -1,10 +1,8 @@
 namespace Orchestrator.Client.Transport;
 
-/// <summary>
-/// Polls the cluster while a command waits. The cluster's work outlives an election or a daemon restart, so a poll
-/// that fails with a transient error (an outage) is retried. A command sends its first request outside the poller, so
-/// that a wrong address fails at once.
-/// </summary>
+/// <summary>Polls the cluster while a command waits.</summary>
+/// <remarks>A transient error (an outage) is retried, as the cluster's work outlives an election or a daemon restart.
+/// A command sends its first request outside the poller, so that a wrong address fails at once.</remarks>
 /// <param name="report">prints a line about an outage</param>
 internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<string>? report = null)
 {

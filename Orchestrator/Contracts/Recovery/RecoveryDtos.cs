@@ -12,7 +12,6 @@ public sealed record BackupRequestDto
 /// <summary>Precedes the backup file in the request body; see <c>RestoreRequestReader</c>.</summary>
 public sealed record RestoreRequestDto
 {
-    /// <summary>The backup's secret passphrase.</summary>
     public string? Passphrase { get; set; }
 
     public string? ListenAddr { get; set; }

@@ -63,10 +63,7 @@ public sealed record UpdateStatusDto
     public const string CanaryPromoted = "canary_promoted";
     public const string Unverified = "unverified";
 
-    /// <summary>
-    /// <c>updating</c>, <c>paused</c>, <c>completed</c>, <c>rollback_started</c>, <c>rollback_paused</c>,
-    /// <c>rollback_completed</c>.
-    /// </summary>
+    /// <summary>updating, paused, completed, rollback_started, rollback_paused or rollback_completed.</summary>
     public string? State { get; set; }
 
     public DateTimeOffset? StartedAt { get; set; }
@@ -75,10 +72,7 @@ public sealed record UpdateStatusDto
 
     public string? Message { get; set; }
 
-    /// <summary>
-    /// Not in Docker's API: what the message reports. <c>held</c>, <c>canary_analysis</c>, <c>canary_promoted</c>,
-    /// <c>unverified</c>, or absent.
-    /// </summary>
+    /// <summary>Not in Docker's API: the kind of message, as one of this record's constants, or absent.</summary>
     public string? Code { get; set; }
 
     /// <summary>The number of canary tasks, if the update is paused for the canary and not by a failure.</summary>

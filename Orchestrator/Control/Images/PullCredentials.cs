@@ -16,7 +16,7 @@ public static class PullCredentials
     /// <returns>the X-Registry-Auth header for one of the images; empty if there is none</returns>
     public static string For(StateSnapshot state, Service service, params IEnumerable<string> images)
     {
-        var stored = service.RegistryAuth.Length == 0 || IsCopy(service.RegistryAuth)
+        var stored = service.RegistryAuth.Length == 0 || IsCopy(service.RegistryAuth) // a copy may be outdated
             ? ""
             : RegistryCredentials.HeaderForAny(images, service.RegistryAuth);
         var names = SpecReferences.Of(service.Spec, ReferenceKind.PullSecret);

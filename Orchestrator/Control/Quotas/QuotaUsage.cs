@@ -45,10 +45,8 @@ public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, 
     private static long Memory(ServiceSpec spec) => spec.Template.Peak(
         resources => Math.Max(resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0));
 
-    /// <summary>
-    /// Each task counts with the highest limits among the revisions in use. A paused update to lower limits would
-    /// otherwise free resources that its old tasks still have. Only the current spec holds ports of the routing mesh.
-    /// </summary>
+    /// <summary>Each task counts with the highest limits in use: old tasks keep theirs in a paused update.</summary>
+    /// <remarks>Only the current spec, the first one, holds ports of the routing mesh.</remarks>
     private static QuotaUsage Of(ServiceSpec[] specs, decimal tasks) => new(
         tasks * specs.Max(Cpu), tasks * specs.Max(Memory), tasks,
         PortCount(specs[0], PublishMode.Ingress) + specs.Max(spec => PortCount(spec, PublishMode.Host)));

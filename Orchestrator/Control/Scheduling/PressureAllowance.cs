@@ -4,10 +4,8 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// A node under memory or disk pressure accepts only replacements of its own tasks that no other node can run.
-/// Without that exception, a single node or a database's node could neither restart nor update its tasks.
-/// </summary>
+/// <summary>A node under memory or disk pressure takes only replacements of its tasks that fit nowhere else.</summary>
+/// <remarks>Without that exception, a single node or a database's node could not restart or update its tasks.</remarks>
 internal sealed class PressureAllowance(StateSnapshot state, CandidateTable table)
 {
     /// <summary>How many predecessors are followed: a replacement may itself be replaced while it is pending.</summary>
@@ -37,6 +35,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
             "free memory on the node, or lower its --min-free-memory"),
     };
 
+    /// <param name="group">the scheduler's view of the nodes, for a group of tasks of one service</param>
     private bool Admits(GroupNodes group, Candidate candidate) =>
         group.TasksOn(candidate) < (_maxTasks ??= MaxTasksByNode(group)).GetValueOrDefault(candidate.Node.Key);
 
@@ -45,7 +44,7 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
         bool? fitsOtherNode = null;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnplaced))
-            if (LastPlacedOf(task) is { NodeId: { } node, Eviction: null }
+            if (LastPlacedOf(task) is { NodeId: { } node, Eviction: null } // an evicted task must leave its node
                 && (IsPinned(task, node, group) || !(fitsOtherNode ??= FitsOtherNode(group))))
                 limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
         foreach (var (node, count) in state.PlacedOf(group.Request.Service))

@@ -22,7 +22,8 @@ public sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Fa
         var before = task.Restart?.Failures ?? 0;
         if (task.Status.State is TaskState.Failed or TaskState.Rejected)
             return Restarts.IsFinal(state, task) ? new FailingSlot(task, task, before + 1, RetryAt: null) : null;
-        if (before == 0 || task.Desired > TaskState.Complete || task.Status.State.IsTerminal()
+        var hasEnded = task.Desired > TaskState.Complete || task.Status.State.IsTerminal();
+        if (before == 0 || hasEnded
             || (task.Status.State == TaskState.Running && now - task.Restart!.NotBefore >= Defaults.StableRun))
             return null;
         return new FailingSlot(task, state.Task(task.Restart!.Replaces), before, task.Restart.NotBefore);

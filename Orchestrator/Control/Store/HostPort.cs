@@ -18,6 +18,7 @@ public readonly record struct HostPort(PortProtocol Protocol, uint Number, strin
               where port.Mode == PublishMode.Host && port.Published != 0
                   && endpoint.Ports.Any(requested => requested is { Mode: PublishMode.Host, Published: 0 }
                       && requested.Target == port.Target && requested.Protocol == port.Protocol)
+                  // A granted port is one that the scheduler chose from a range.
                   && task.Grant?.Ports.Any(granted => Of(granted).ClashesWith(Of(port))) != true
               select Of(port);
 

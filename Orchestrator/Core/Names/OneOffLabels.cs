@@ -1,9 +1,7 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>
-/// Labels of the temporary service of <c>exec --new</c>, which resembles <c>docker compose run</c>. Its task does not
-/// run the image's entrypoint, and only waits for exec commands.
-/// </summary>
+/// <summary>Labels of the temporary service of <c>exec --new</c>, which resembles <c>docker compose run</c>.</summary>
+/// <remarks>Its task does not run the image's entrypoint, and only waits for exec commands.</remarks>
 public static class OneOffLabels
 {
     public const string Feature = "exec --new";

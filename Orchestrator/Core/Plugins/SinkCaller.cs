@@ -8,7 +8,6 @@ public sealed partial class SinkCaller(IPlugins plugins, PluginRecord plugin, st
 {
     private bool _isFailing;
 
-    /// <returns>whether the plugin accepted the request</returns>
     public async Task<bool> TrySendAsync(ReadOnlyMemory<byte> body, CancellationToken ct)
     {
         string? error;

@@ -14,11 +14,9 @@ internal static class BinaryPages
     private const int DontNeed = 4;
     private const int ReadOnly = 1;
 
-    /// <summary>
-    /// Makes the runtime's type descriptors read-only, so that <see cref="Release"/> covers them. They are never
-    /// written, but the compiler puts them into the writable segment on Linux: in one block, sorted by assembly, with
-    /// the array types last.
-    /// </summary>
+    /// <summary>Makes the runtime's type descriptors read-only, so that <see cref="Release"/> covers them.</summary>
+    /// <remarks>Nothing writes them, but on Linux they are in the writable segment: in one block, sorted by assembly,
+    /// with the array types last.</remarks>
     public static void ProtectTypeDescriptors()
     {
         if (RuntimeFeature.IsDynamicCodeSupported)
@@ -47,10 +45,8 @@ internal static class BinaryPages
     }
 
     /// <param name="smaps">lines of <c>/proc/PID/smaps</c></param>
-    /// <returns>
-    /// The read-only mappings of the binary that equal the file. The loader and the runtime write to some pages before
-    /// they protect them; those are anonymous or swapped, and unmapping would lose their content.
-    /// </returns>
+    /// <returns>the read-only mappings of the binary that equal the file</returns>
+    /// <remarks>Pages written before they were protected are anonymous or swapped: unmapping loses them.</remarks>
     internal static List<(nuint Start, nuint End)> Find(IEnumerable<string> smaps, string binary)
     {
         var found = new List<(nuint, nuint)>();

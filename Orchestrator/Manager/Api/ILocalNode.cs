@@ -25,8 +25,7 @@ public interface ILocalNode
     Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct);
 
     /// <summary>Makes this host the first manager of a new cluster.</summary>
-    /// <remarks>With <see cref="InitCommand.ForceNewCluster"/>, its existing cluster continues with this host as the
-    /// only manager.</remarks>
+    /// <remarks>With <see cref="InitCommand.ForceNewCluster"/>, the only manager of its existing cluster.</remarks>
     /// <returns>the node's id; the node record is readable on return</returns>
     /// <exception cref="ApiException">the attempt failed and was rolled back</exception>
     Task<string> InitAsync(InitCommand command, CancellationToken ct);

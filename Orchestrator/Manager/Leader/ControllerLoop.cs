@@ -12,10 +12,8 @@ public sealed record ControllerContext(
     public Func<UsageSnapshot> Usage { get; init; } = static () => UsageSnapshot.Empty;
 }
 
-/// <summary>
-/// watch → decide → propose, for one controller. Runs while this manager is the leader. Changes that arrive during a
-/// proposal are batched, so a burst costs one extra round instead of one per change.
-/// </summary>
+/// <summary>watch → decide → propose, for one controller, while this manager is the leader.</summary>
+/// <remarks>Changes that arrive during a proposal are batched, so a burst costs only one extra round.</remarks>
 public sealed partial class ControllerLoop(IController controller, ControllerContext context, ILogger logger)
 {
     private const int MaxRequests = 10_000;

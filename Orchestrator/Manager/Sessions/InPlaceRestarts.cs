@@ -11,7 +11,7 @@ internal static class InPlaceRestarts
     public static RestartPolicy? PolicyOf(StateSnapshot state, ServiceTask task)
     {
         if (state.Format < Formats.DataSafety || state.Service(task.ServiceId)?.Spec is not { } spec
-            || !spec.Labels.ContainsKey(WorkloadLabels.Origin)
+            || !spec.Labels.ContainsKey(WorkloadLabels.Origin) // not from a Kubernetes manifest
             || !state.SpecOf(task).Template.AllMounts().Any(PodFeatures.IsScratch))
             return null;
         // A manifest cannot have such a policy: it was set on the service, and only the managers enforce it.

@@ -64,7 +64,8 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                     break;
                 case NetworkReceipt receipt:
                     session.Networks.Acknowledge(receipt.Number);
-                    context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion); // releases delayed stops
+                    // Releases the task stops that were delayed until this node had the new routes.
+                    context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion);
                     break;
                 case UsageReport usage:
                     context.Usage.Add(session.Node, usage);
@@ -94,7 +95,6 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         await adding;
     }
 
-    /// <summary>Records that the agent closed the session, unless this side closed it first.</summary>
     private void RecordClose()
     {
         if (!session.Closed.IsCompleted)

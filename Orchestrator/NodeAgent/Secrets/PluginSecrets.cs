@@ -2,18 +2,15 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Secrets;
 
-/// <summary>
-/// One task's values of secrets with a driver, as files in memory that only the daemon reads. They outlive the daemon,
-/// and the first value stays: a plugin may return another one each time, but probes and the redaction of output need
-/// the one that the container has.
-/// </summary>
+/// <summary>One task's values of secrets with a driver, as files in memory that only the daemon reads.</summary>
+/// <remarks>They outlive the daemon. The first value stays: a plugin may return another one each time, but probes and
+/// the redaction of output need the one that the container has.</remarks>
 internal sealed record PluginSecrets(string Folder)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     public bool Has(FileId secret) => File.Exists(PathOf(secret));
 
-    /// <exception cref="IOException">the file cannot be written</exception>
     public void Add(FileId secret, ReadOnlyMemory<byte> data)
     {
         if (Has(secret))

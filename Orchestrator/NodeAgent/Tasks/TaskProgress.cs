@@ -10,10 +10,8 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>A task and the last observation of its container.</summary>
 public sealed record TaskAndContainer(TaskRecord Task, InspectResult Seen);
 
-/// <summary>
-/// Applies the outcome of a step (a runtime call or a status report) to the agent's record of a task. An unknown
-/// observation causes a new inspection. A dropped task was deleted by the managers. Pure.
-/// </summary>
+/// <summary>Applies the outcome of a step (a runtime call or a status report) to the agent's task record.</summary>
+/// <remarks>Pure. An Unknown observation causes a new inspection. A dropped task was deleted by the managers.</remarks>
 public static class TaskProgress
 {
     private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
@@ -53,7 +51,7 @@ public static class TaskProgress
     {
         if (view.Task.Unhealthy)
             return view;
-        if (change.Kind == ServiceOptions.Primary)
+        if (change.Kind == ServiceOptions.Primary) // the role probe, which succeeds only on the primary replica
             return view with { Task = view.Task with { IsPrimary = change.Reason.Length == 0 } };
         return view with
         {
@@ -72,36 +70,49 @@ public static class TaskProgress
         _ => view,
     };
 
-    /// <param name="found">the result of an inspection or of <see cref="Step.Prepare"/>. Null after a failed
-    /// <see cref="Step.Probe"/>, and after a <see cref="Step.Drain"/> that found no connections.</param>
-    public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found)
+    /// <param name="found">the result of an inspection or of <see cref="Step.Prepare"/>. Null if a port check
+    /// (<see cref="Step.Probe"/>) found no listener, or a <see cref="Step.Drain"/> found no connections.</param>
+    public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found) =>
+        call switch
+        {
+            ScanPorts scan => PortDetector.WithScanResult(view, scan, found?.Listening ?? []),
+            Step.Probe probe when view.Seen is InspectResult.Seen seen =>
+                view with { Seen = seen with { ProbedAt = probe.At, IsActive = found is not null } },
+            Step.Probe => view,
+            Step.Drain drain => AfterDrainCheck(view, drain, found),
+            _ => AfterContainerCall(WithNotice(WithoutBackoff(view.Task, call), call, found), call, found),
+        };
+
+    private static TaskAndContainer AfterDrainCheck(
+        TaskAndContainer view, Step.Drain drain, ContainerObservation? found) => view with
     {
-        if (call is ScanPorts scan)
-            return PortDetector.WithScanResult(view, scan, found?.Listening ?? []);
-        if (call is Step.Probe probe)
-            return view.Seen is InspectResult.Seen seen
-                ? view with { Seen = seen with { ProbedAt = probe.At, IsActive = found is not null } }
-                : view;
-        if (call is Step.Drain drain)
-            return view with
-            {
-                Task = view.Task with { DrainingSince = view.Task.DrainingSince ?? drain.At },
-                Seen = view.Seen is InspectResult.Seen running
-                    ? running with
-                    {
-                        ProbedAt = drain.At, IsActive = found is not null, Requests = found?.Requests ?? [],
-                    }
-                    : view.Seen,
-            };
-        // An inspection between retries of another call does not reset the backoff.
-        var isRetrying = call is Step.Inspect or Step.Locate
-            && (view.Task.Status.State < TaskState.Running || view.Task.Unhealthy || InPlaceStepper.IsDown(view.Task));
-        var task = view.Task with { Failures = isRetrying ? view.Task.Failures : 0, RetryAt = null };
-        if (call is Step.Prepare)
-            task = task.Prepared(found?.Notice ?? "");
-        else if (call is Step.Start or StartMember && found is { Notice.Length: > 0 })
-            task = task with { Notice = found.Notice, HasUnappliedUploads = true }; // a start has no other notice
-        return call switch
+        Task = view.Task with { DrainingSince = view.Task.DrainingSince ?? drain.At },
+        Seen = view.Seen is InspectResult.Seen running
+            ? running with { ProbedAt = drain.At, IsActive = found is not null, Requests = found?.Requests ?? [] }
+            : view.Seen,
+    };
+
+    /// <summary>An inspection between the retries of a start or a stop does not reset the failure count.</summary>
+    private static TaskRecord WithoutBackoff(TaskRecord task, Step.Call call)
+    {
+        var isStartingOrStopping =
+            task.Status.State < TaskState.Running || task.Unhealthy || InPlaceStepper.IsDown(task);
+        var isRetrying = isStartingOrStopping && call is Step.Inspect or Step.Locate;
+        return task with { Failures = isRetrying ? task.Failures : 0, RetryAt = null };
+    }
+
+    /// <summary>A notice is a message for the user. A start has one only if a volume lacks uploaded files.</summary>
+    private static TaskRecord WithNotice(TaskRecord task, Step.Call call, ContainerObservation? found) => call switch
+    {
+        Step.Prepare => task.Prepared(found?.Notice ?? ""),
+        Step.Start or StartMember when found is { Notice.Length: > 0 } =>
+            task with { Notice = found.Notice, HasUnappliedUploads = true },
+        _ => task,
+    };
+
+    /// <summary><see cref="StartMember"/> starts a pod's pause container, init container or sidecar.</summary>
+    private static TaskAndContainer AfterContainerCall(TaskRecord task, Step.Call call, ContainerObservation? found) =>
+        call switch
         {
             Step.Prepare or Step.Inspect or Step.Locate => new TaskAndContainer(
                 task with { ContainerId = found?.ContainerId ?? task.ContainerId }, InspectResult.Of(found)),
@@ -113,7 +124,6 @@ public static class TaskProgress
             Step.Remove => new TaskAndContainer(task, InspectResult.Absent),
             _ => throw new UnreachableException($"unknown call: {call}"),
         };
-    }
 
     /// <summary>The call was cancelled by a change of desired state, so its effect is unknown.</summary>
     public static TaskAndContainer Invalidate(TaskAndContainer view) => view with { Seen = InspectResult.Unknown };
@@ -122,12 +132,12 @@ public static class TaskProgress
     public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {
-            // A pod's other containers stop first. NotFound is final, although a dead container is still listed.
+            // A pod stops its other containers before it fails. NotFound is final, even if a dead container is listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
                 when call is Step.Start or StartMember or RestartTask && view.Task.IsPod => new TaskAndContainer(
                     PodProgress.End(view.Task, TaskEnd.OnError(view.Task, error, moment.Now)),
                     InspectResult.Unknown),
-            RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod =>
+            RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod => // the container is gone
                 view with { Seen = InspectResult.Absent },
             RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
                 view with { Task = view.Task.WithStatus(TaskEnd.OnError(view.Task, error, moment.Now)) },
@@ -137,20 +147,14 @@ public static class TaskProgress
     private static TaskAndContainer Defer(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
     {
         var failures = view.Task.Failures + 1;
-        var task = view.Task with
-        {
-            Failures = failures,
-            RetryAt = moment.Now + RetryBackoff.Delay(failures, moment.Random),
-        };
-        var blocksStart = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask
-            && !task.Dropped;
-        return new TaskAndContainer(
-            blocksStart && task.Status.Error != error.Message
-                ? task with { Status = task.Status.WithError(error.Message) }
-                : task,
-            call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask
-                ? InspectResult.Unknown
-                : view.Seen);
+        var retryAt = moment.Now + RetryBackoff.Delay(failures, moment.Random);
+        var task = view.Task with { Failures = failures, RetryAt = retryAt };
+        var blocksStart = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask;
+        if (blocksStart && !task.Dropped && task.Status.Error != error.Message)
+            task = task with { Status = task.Status.WithError(error.Message) };
+        var mayHaveChangedContainer =
+            call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask;
+        return new TaskAndContainer(task, mayHaveChangedContainer ? InspectResult.Unknown : view.Seen);
     }
 }
 

@@ -4,7 +4,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The encryption keys of a Raft log directory, in the file <c>keys</c>. Autolock encrypts it.</summary>
+/// <summary>The encryption keys of a Raft log, in the file <c>keys</c>. Autolock (the seal) encrypts it.</summary>
 /// <remarks>
 /// The file is replaced as a whole: header, key count u32, keys of 32 bytes (the active one last), CRC-32C of the rest.
 /// A key's id is derived from the key, so a wrong key file is detected. Any thread may read; only one may write.
@@ -57,7 +57,6 @@ public sealed class LogKeys
         return keys;
     }
 
-    /// <exception cref="LogException">the key is missing</exception>
     internal LogKey Find(ulong id, string path) => Array.Find(_keys, key => key.Id == id)
         ?? throw new LogException(LogFailure.KeyMissing, $"{path} is encrypted with key {id:x}, which is not in "
             + $"{_path}. Nothing was changed. Files from different directories or different points in time were mixed. "

@@ -95,10 +95,8 @@ internal sealed partial class LogRecovery
     }
 
     /// <summary>Truncates the torn tail, then rewrites and flushes the last batch.</summary>
-    /// <remarks>
-    /// A killed process may have left the batch in the page cache only. After a failed flush, the kernel marks such
-    /// pages clean, so a flush alone would do nothing. Rewriting the same bytes is harmless.
-    /// </remarks>
+    /// <remarks>A killed process may have left the batch in the page cache only. After a failed flush, the kernel marks
+    /// such pages clean, so a flush alone would do nothing. Rewriting the same bytes is harmless.</remarks>
     private void RepairTail(SegmentFile file, SegmentScan scan, bool isIntact)
     {
         if (!isIntact)

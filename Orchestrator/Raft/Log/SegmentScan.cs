@@ -36,7 +36,6 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
     }
 
     /// <summary>Reads no further than the index, which is in the segment.</summary>
-    /// <exception cref="LogException">bytes are damaged</exception>
     public void ReadThrough(ulong index)
     {
         while (NextIndex <= index)

@@ -60,7 +60,7 @@ internal sealed class StorageOpener
         LogDirectory.Clean(_disk, _directory);
         var loaded = LoadMember();
         var member = loaded?.Member ?? NewMember;
-        var isCurrentFormat = loaded is { IsFirstFormat: false };
+        var isCurrentFormat = loaded is { IsFirstFormat: false }; // false for a new or unencrypted (format 1) directory
         var env = OpenEnv(mayCreateKeys: !isCurrentFormat, logger);
         var snapshots = new SnapshotFiles(env);
         var snapshot = snapshots.Load(member.Initial);

@@ -48,7 +48,8 @@ internal static class ManagerCheck
             placement = await run.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
         if (!checksPlacement)
             return;
-        if (move.Old.IsGlobal && placement.Tasks > runningInSwarm && WritesToHost(move.Old, cluster))
+        var spreadsFurther = move.Old.IsGlobal && placement.Tasks > runningInSwarm;
+        if (spreadsFurther && WritesToHost(move.Old, cluster))
             findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
                 + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
         if (move.Old.HasLeftSwarm)
@@ -63,7 +64,7 @@ internal static class ManagerCheck
             return;
         var text = $"only {placement.Placed} of {desired} tasks fit on " + (move.DataHosts.Count > 0
             ? $"{ImportState.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");
-        findings.Add(move.DataHosts.Count > 0 || placement.Tasks == 0
+        findings.Add(move.DataHosts.Count > 0 || placement.Tasks == 0 // its data is stranded, or it has no task at all
             ? ImportFinding.Blocker(subject, $"{text}: {placement.Next.Reason}")
             : ImportFinding.Warning(ImportRisks.Placement, subject, $"{text}: {placement.Next.Reason}"));
     }

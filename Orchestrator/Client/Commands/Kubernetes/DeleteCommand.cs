@@ -61,7 +61,7 @@ internal static class DeleteCommand
     {
         var exitCode = ExitCode.Ok;
         foreach (var deletion in deletions)
-            foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace))
+            foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace)) // namespaces last
                 try
                 {
                     await FinishAsync(run, targets, deletion, name, dryRun, ct);
@@ -84,7 +84,7 @@ internal static class DeleteCommand
         var state = await targets.ReadStateAsync(ns, isDefined: false, ct);
         var origins = AppliedNamespace.OriginsIn(state);
         var applied = names.Where(name => origins.Contains(name.Origin)).ToList();
-        // Match only the name that "get" shows: by alias, a repeated command would delete another stack's object.
+        // Match only the name that "get" shows. By its manifest name, a repeated command could hit another stack.
         var notApplied = onlyApplied ? [] : names.Except(applied).ToList();
         var workloads = state.Services.Select(service => new KubeWorkload(service))
             .Where(workload => notApplied.Contains(workload.Name)).ToList();
@@ -101,14 +101,15 @@ internal static class DeleteCommand
         static KubeName NameOf(ServiceNameDto name) => new(KubeKind.Service, name.Spec.Name!);
     }
 
+    /// <summary>Reports one name. A workload's pod or a namespace is not in the plan, and is deleted here.</summary>
     private static async Task FinishAsync(
         Invocation run, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRun,
         CancellationToken ct)
     {
-        var isFound = deletion.Found.Contains(name);
-        if (!isFound && name.Kind == KubeKind.Pod && deletion.Change is not null && !run.Has(KubectlFlags.Files))
+        var (isFound, hasNamespace) = (deletion.Found.Contains(name), deletion.Change is not null);
+        if (!isFound && name.Kind == KubeKind.Pod && hasNamespace && !run.Has(KubectlFlags.Files))
             isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRun is not null, ct);
-        var dataNote = name.Kind == KubeKind.Claim && deletion.Change is not null
+        var dataNote = name.Kind == KubeKind.Claim && hasNamespace
             ? await DataNoteAsync(targets.In(deletion.Ns), name, isFound, ct)
             : null;
         if (!isFound && !run.IsOn(IgnoreMissing))

@@ -11,8 +11,8 @@ internal static class PodDeletion
     {
         if (KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name) is not { } pod)
             return false;
-        // Stacks can share a name from a manifest, so a repeated command could delete another pod. Only a StatefulSet's
-        // pod, which has a TaskName, may be deleted by that name, because it stays unique.
+        // Find also matches a pod's name in its manifest. Stacks can share that name, so a repeated command could
+        // delete another pod. Only a StatefulSet's pod (it has a TaskName) keeps a unique name, and may match that way.
         if (pod.Name != name && pod.TaskName is null)
             return false;
         if (!isDryRun)

@@ -86,7 +86,7 @@ internal static class DecisionText
     private static void WriteRejected(TextWriter output, FilterRefusalsDto rejected)
     {
         output.WriteLine();
-        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}");
+        output.WriteLine($"{rejected.Summary}; retried when {rejected.Wakes}"); // the events that trigger a retry
         var table = new TextTable();
         table.Add("NODE", "WHY", "WHAT WOULD HELP");
         foreach (var node in rejected.Shown.Take(MaxShown))

@@ -3,7 +3,7 @@ using System.Numerics;
 namespace Orchestrator.Control.Scheduling.Loads;
 
 /// <summary>What one task of a service is expected to use.</summary>
-/// <param name="Size">the same, rounded to powers of two, so that similar services share a cached node ranking</param>
+/// <param name="Size">Expected, rounded to powers of two, so that similar services share a cached node ranking</param>
 internal sealed record TaskDemand(LoadVector Expected, LoadVector Size, bool IsMeasured)
 {
     /// <summary>A cache key for <see cref="Size"/>: its four exponents, one byte each.</summary>
@@ -66,11 +66,9 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
     private static long Round(long value, long capacity) =>
         value <= capacity / NegligibleDivisor ? 0 : 1L << Math.Min(50, (int)Math.Round(Math.Log2(value)));
 
-    /// <summary>
-    /// The mean of all services plus one standard deviation. With the mean alone, a lightly loaded node would collect
-    /// many unmeasured tasks, some of them large. The margin is bounded, or one huge service would make the estimates
-    /// outweigh the measured loads.
-    /// </summary>
+    /// <summary>The mean of all services, plus one standard deviation as a margin.</summary>
+    /// <remarks>Without the margin, a lightly loaded node would collect many unmeasured tasks, some of them large. It
+    /// is bounded, or one huge service would make the estimates outweigh the measured loads.</remarks>
     private LoadVector EstimateUnmeasured()
     {
         if (typical.Count == 0)

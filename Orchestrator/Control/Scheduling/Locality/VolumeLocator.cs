@@ -12,8 +12,8 @@ namespace Orchestrator.Control.Scheduling.Locality;
 /// </remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
-    private readonly VolumeDraft _draft = new(state, now);
-    private readonly PendingReports _reports = new(state, now);
+    private readonly VolumeDraft _draft = new(state, now); // the stored copies, plus those of this run
+    private readonly PendingReports _reports = new(state, now); // nodes' volume lists, awaited after a cluster restore
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastTasks = [];
     private bool? _hasDumpLoads;
 
@@ -48,33 +48,30 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         where source is not null && HostPathPins.Of(state, sharer.Spec) is not null
         select (source.Id, row.Pin!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
 
-    /// <summary>Data may restrict where tasks of this spec run.</summary>
+    /// <summary>Data may restrict where the tasks run: their own, a sharer's, or a dump being restored.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
-        spec.Template.HasMounts() || HasStatefulSharer(service) || HostPathPins.StoredFor(state, spec) is not null
-        || (!state.Placements.IsEmpty && SharerNodes.Contains(service))
-        || (!Dependencies.Of(spec).IsEmpty && (_hasDumpLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading)));
+        spec.Template.HasMounts() || HostPathPins.StoredFor(state, spec) is not null
+        || HasStatefulSharer(service) || HasPinnedSharer(service) || MayAwaitDumpRestore(spec);
 
-    /// <summary>
-    /// The nodes with the task's data are required, or only preferred with the failover policy Always. If the task has
-    /// no data yet or may leave it behind, the nodes of the volume's other users are preferred.
-    /// </summary>
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
         if (BlockerOf(task) is { } held)
             return held;
-        if (task.PinnedNode is not null || !AppliesTo(task.ServiceId, spec))
-            return DataLocation.Anywhere;
+        return !IsGlobal(task) && AppliesTo(task.ServiceId, spec) ? LocateMounts(task, spec) : DataLocation.Anywhere;
+    }
+
+    /// <summary>Requires the nodes with the task's own data; the failover policy Always only prefers them.</summary>
+    /// <remarks>If it has no data yet or may leave it, the fallback is the nodes of the volume's other users.</remarks>
+    private DataLocation LocateMounts(ServiceTask task, ServiceSpec spec)
+    {
         var policy = VolumeFailover.Of(state, task.ServiceId);
-        var isRebalanced = IsRebalanced(task);
         var required = ImmutableArray.CreateBuilder<VolumeLocation>();
         var (own, fallback) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var location = LocationOf(task, mount, policy);
-            var needsNewCopy = location.Nodes.IsEmpty || (policy != FailoverPolicy.Never
-                && (isRebalanced || location.Nodes.All(node => IsUnusable(node.Id, task, spec))));
-            if (needsNewCopy)
+            if (location.Nodes.IsEmpty || location.Nodes.All(node => MayLeaveDataOn(node.Id, task, spec)))
                 fallback.AddRange(AlternativesFor(task, mount, policy));
             else if (policy == FailoverPolicy.Always)
                 own.AddRange(location.Nodes.Select(node => node.Id));
@@ -86,26 +83,36 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             var path = new PathLocation(state, spec, pin);
             required.Add(new(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
         }
-        if (own.Count == 0)
-            AddFallbackNodes(own, task, spec);
-        own.RemoveAll(node => IsRejectedOn(node, task));
-        return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : fallback]);
+        return new(required.ToImmutable(), IsRebalanced(task) ? [] : PreferredNodes(task, spec, own, fallback));
 
         // If no node met the constraints at deployment, the pin is unconfirmed until the first task runs.
         bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
             ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, spec)
-            : !isRebalanced && !IsUnusable(pin.NodeId, task, spec);
+            : !MayLeaveDataOn(pin.NodeId, task, spec);
     }
+
+    /// <summary>A task fails over if its policy allows it, and it was rebalanced or cannot use the node.</summary>
+    private bool MayLeaveDataOn(NodeId node, ServiceTask task, ServiceSpec spec) =>
+        MayFailOver(task) && (IsRebalanced(task) || IsUnusable(node, task, spec));
 
     /// <summary>Rebalancing evicted the slot's last task, or a task whose network or volumes it shared.</summary>
     private bool IsRebalanced(ServiceTask task) => LastTaskOf(task) is { } last
         && (last.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
             .Any(moved => moved?.Eviction is { IsRebalancing: true });
 
+    private ImmutableArray<NodeId> PreferredNodes(
+        ServiceTask task, ServiceSpec spec, List<NodeId> own, List<NodeId> fallback)
+    {
+        if (own.Count == 0)
+            AddFallbackNodes(own, task, spec);
+        own.RemoveAll(node => IsRejectedOn(node, task));
+        return [.. own.Count > 0 ? own : fallback];
+    }
+
     /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
     private void AddFallbackNodes(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
     {
-        preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
+        preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin // picks the first node
             ? [pin.NodeId]
             : SharerNodes[task.ServiceId]);
         if (preferred.Count > 0 || LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
@@ -125,24 +132,30 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public DataLocation? BlockerOf(ServiceTask task)
     {
         var mounts = VolumeMounts.Of(state, task);
+        if ((HeldCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _draft, task, mounts)) is { } held)
+            return Blocked(held.Name, VolumeHolds.ReasonOf(held));
         foreach (var mount in mounts)
-            foreach (var copy in _draft.CopiesOf(mount.Name))
-                if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(copy))
-                    return new([new(copy.Name, []) { Hold = VolumeHolds.ReasonOf(copy) }], []);
-        if (DumpLoads.LoadAwaitedBy(state, _draft, task, mounts) is { } loading)
-            return new([new(loading.Name, []) { Hold = VolumeHolds.ReasonOf(loading) }], []);
-        foreach (var mount in mounts)
-            if (VolumeMounts.IsLocal(mount.Mount) && _reports.ReasonToWait(mount.Name, FailsOver()) is { } reason)
-                return new([new(mount.Name, []) { Hold = reason }], []);
+            if (VolumeMounts.IsLocal(mount.Mount)
+                && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task)) is { } reason)
+                return Blocked(mount.Name, reason);
         return null;
 
-        bool FailsOver() =>
-            task.PinnedNode is not null || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
-
-        bool MayUse(Volume copy) => task.PinnedNode is { } only ? only == copy.NodeId
-            : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id
-                || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
+        static DataLocation Blocked(string volume, string? why) => new([new(volume, []) { Hold = why }], []);
     }
+
+    private Volume? HeldCopyOf(ServiceTask task, ImmutableArray<VolumeMount> mounts)
+    {
+        foreach (var mount in mounts)
+            foreach (var copy in _draft.CopiesOf(mount.Name))
+                if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(task, copy))
+                    return copy;
+        return null;
+    }
+
+    /// <summary>A global task uses its node's copy; a replica its slot's, or any without one or on failover.</summary>
+    private bool MayUse(ServiceTask task, Volume copy) => IsGlobal(task)
+        ? task.PinnedNode == copy.NodeId
+        : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id || MayFailOver(task);
 
     /// <summary>The newest task of the same slot that has run.</summary>
     public ServiceTask? LastTaskOf(ServiceTask task)
@@ -177,7 +190,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         var volume = _draft.ActiveOn(mount.Name, node.Id);
         if (volume is null && !mount.IsLocalOn(node))
             return null;
-        if (VolumeMounts.SlotOf(state, task) is not { } slot)
+        if (VolumeMounts.SlotOf(state, task) is not { } slot) // a global task has no slot to record
             return _draft.Put(volume ?? NewCopy(task, mount.Name, node));
         var policy = VolumeFailover.Of(state, task.ServiceId);
         if (LocationOf(task, mount, policy) is { Nodes.IsEmpty: false } location && !location.IsOn(node.Id))
@@ -186,13 +199,17 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
                 Warning = $"task {slot}.{task.Id} fails over to node {node.Description.Hostname} without its data: "
                     + location,
             };
-        volume ??= NewCopy(task, mount.Name, node);
+        return _draft.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
+    }
+
+    /// <summary>The first slot to get a copy binds it, unless the replicas need one copy per node.</summary>
+    private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    {
         if (_draft.OfSlot(mount.Name, slot) is not null)
-            return _draft.Put(volume);
-        // The first slot to get a copy binds it, unless the replicas need one copy per node.
+            return volume;
         var binds = !IsPerNode(task, mount, policy)
-            && !_draft.CopiesOf(mount.Name).Any(copy => copy.IsBound || copy is { IsActive: true, Slots: [_, ..] });
-        return _draft.Put(volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !binds });
+            && !_draft.CopiesOf(mount.Name).Any(copy => copy.IsBound || IsUsedBySlots(copy));
+        return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !binds };
     }
 
     /// <summary>After a reset the task must start empty, so it avoids the names of old copies on the node.</summary>
@@ -230,35 +247,41 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <returns>no nodes if the task may create a new copy</returns>
     private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
-        // A cluster with an older manager stores no volumes, so only the task history shows where the data is.
         if (state.Format < Formats.Volumes)
-            return On(VolumeMounts.IsLocal(mount.Mount) && LastTaskOf(task) is { } last
-                && state.Node(last.NodeId!.Value) is { } node ? [node] : []);
+            return LocationFromHistory(task, mount);
         if (_draft.OfSlot(mount.Name, state.NameOf(task)) is { } own)
-            return Of([own]);
+            return LocationOfCopies(mount, [own]);
         var copies = _draft.CopiesOf(mount.Name);
-        if (copies.FirstOrDefault(copy => copy.IsBound) is { } bound
-            && (policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount)))
-            return Of([bound]);
+        var followsBoundCopy = policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount);
+        if (followsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
+            return LocationOfCopies(mount, [bound]);
         if (IsPerNode(task, mount, policy) || (copies.Count == 0 && !VolumeMounts.IsLocal(mount.Mount)))
-            return Of([]);
-        var isTracked = copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty);
-        if (isTracked)
-            return Of(copies.Where(copy => copy is { IsActive: true, Slots.IsEmpty: false }
-                && !IsSharedByReplicas(task, mount)));
-        // Adopts a volume that was created by hand, by Swarm mode or by an earlier version.
-        var found = On(EngineVolumes[mount.Name].Where(
-            host => PlacementFit.Allows(host, state.SpecOf(task)) && !HasGlobalServiceCopy(host, mount.Name)));
+            return LocationOfCopies(mount, []);
+        var isTracked = copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty); // replaced, or used by a slot
+        return isTracked
+            ? LocationOfCopies(mount, copies.Where(copy => IsUsedBySlots(copy) && !IsSharedByReplicas(task, mount)))
+            : LocationInEngines(task, mount, policy);
+    }
+
+    /// <summary>A cluster with an older manager stores no volumes, so only the task history shows the node.</summary>
+    private VolumeLocation LocationFromHistory(ServiceTask task, VolumeMount mount) =>
+        VolumeMounts.IsLocal(mount.Mount) && LastTaskOf(task) is { } last && state.Node(last.NodeId!.Value) is { } node
+            ? new VolumeLocation(mount.Name, [(node.Id, node.Description.Hostname)])
+            : new VolumeLocation(mount.Name, []);
+
+    private VolumeLocation LocationOfCopies(VolumeMount mount, IEnumerable<Volume> copies) =>
+        new(mount.Name, [.. copies.Select(copy => (copy.NodeId, copy.Hostname))])
+        {
+            IsLost = copies.All(copy => state.Node(copy.NodeId) is not { IsReady: true }),
+        };
+
+    /// <summary>Adopts a volume that was created by hand, by Swarm mode or by an earlier version.</summary>
+    private VolumeLocation LocationInEngines(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    {
+        var nodes = EngineVolumes[mount.Name]
+            .Where(node => PlacementFit.Allows(node, state.SpecOf(task)) && !HasGlobalServiceCopy(node, mount.Name));
+        var found = new VolumeLocation(mount.Name, [.. nodes.Select(node => (node.Id, node.Description.Hostname))]);
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
-
-        VolumeLocation Of(IEnumerable<Volume> rows) =>
-            new(mount.Name, [.. rows.Select(row => (row.NodeId, row.Hostname))])
-            {
-                IsLost = rows.All(row => state.Node(row.NodeId) is not { IsReady: true }),
-            };
-
-        VolumeLocation On(IEnumerable<Node> nodes) =>
-            new(mount.Name, [.. nodes.Select(host => (host.Id, host.Description.Hostname))]);
     }
 
     private bool HasGlobalServiceCopy(Node node, string name) => Sharing.HasGlobalUser(name)
@@ -275,8 +298,10 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
+    /// <summary>Replicas get a copy per node. Without failover, a single-replica user forces one bound copy.</summary>
     private bool IsPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
-        IsSharedByReplicas(task, mount) && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
+        IsSharedByReplicas(task, mount)
+        && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
 
     /// <summary>Uses the current replica count, which may differ from that of the task's revision.</summary>
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
@@ -284,8 +309,18 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private string ServiceNameOf(ServiceTask task) => HostPathPins.KeyOf(state.SpecOf(task));
 
-    private bool HasStatefulSharer(ServiceId service) =>
-        !state.Volumes.IsEmpty && WithStatefulSharers.Contains(service);
+    private static bool IsGlobal(ServiceTask task) => task.PinnedNode is not null;
+
+    private static bool IsUsedBySlots(Volume copy) => copy is { IsActive: true, Slots.IsEmpty: false };
+
+    private bool MayFailOver(ServiceTask task) => VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
+
+    private bool HasStatefulSharer(ServiceId id) => !state.Volumes.IsEmpty && WithStatefulSharers.Contains(id);
+
+    private bool HasPinnedSharer(ServiceId id) => !state.Placements.IsEmpty && SharerNodes.Contains(id);
+
+    private bool MayAwaitDumpRestore(ServiceSpec spec) =>
+        !Dependencies.Of(spec).IsEmpty && (_hasDumpLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading));
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
     private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= GroupNodes.FailureThreshold

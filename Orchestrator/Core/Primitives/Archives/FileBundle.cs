@@ -18,10 +18,8 @@ public sealed record BundleEntry(string Name, BundleKind Kind, UnixFileMode Mode
     public string Parent => Name[..Math.Max(Name.LastIndexOf('/'), 0)];
 }
 
-/// <summary>
-/// A file or a small folder as the data of a secret. Unlike a tar archive it has no times or owners, so that every
-/// checkout of the same files gives the same bytes.
-/// </summary>
+/// <summary>A file or a small folder as the data of a secret.</summary>
+/// <remarks>Unlike tar, it has no times or owners, so every checkout of the same files gives the same bytes.</remarks>
 public static class FileBundle
 {
     public const int MaxEntries = 2000;

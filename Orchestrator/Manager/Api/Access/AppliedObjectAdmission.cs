@@ -5,13 +5,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>
-/// A stored PersistentVolume or ResourceQuota takes effect with the permissions of the next user who runs apply.
-/// Storing one therefore needs the permission for that effect.
-/// </summary>
+/// <summary>Storing a PersistentVolume or ResourceQuota needs the permission for its effect.</summary>
+/// <remarks>It takes effect later, with the permissions of the next user who runs apply.</remarks>
 internal static class AppliedObjectAdmission
 {
-    /// <exception cref="ApiException">the caller must not make the changes</exception>
     public static void Admit(Caller caller, ImmutableArray<Change> changes)
     {
         foreach (var change in changes)

@@ -85,8 +85,9 @@ internal sealed class UserEndpoints(ApiContext context)
             var (settings, now) = (state.Access!, manager.Time.GetUtcNow());
             List<Change> changes = [Change.Require(settings)];
             var user = owner(state, changes);
-            if (request.Namespace.Length > 0 && !(Namespaces.IsValid(request.Namespace)
-                && user.Bindings.Any(item => item.Namespace == request.Namespace || item.Namespace == Namespaces.All)))
+            var hasRole =
+                user.Bindings.Any(item => item.Namespace == request.Namespace || item.Namespace == Namespaces.All);
+            if (request.Namespace.Length > 0 && !(Namespaces.IsValid(request.Namespace) && hasRole))
                 throw ApiException.Bad($"Namespace: user {user.Name} has no role in namespace {request.Namespace}");
             var valid = user.Credentials.RemoveAll(item => item.ExpiresAt <= now);
             if (valid.Length >= MaxCredentials)

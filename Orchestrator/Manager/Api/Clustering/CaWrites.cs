@@ -14,7 +14,6 @@ internal static class CaWrites
     public static bool IsSupplied(CaConfigDto? config) =>
         config is { SigningCaCert.Length: > 0 } or { SigningCaKey.Length: > 0 };
 
-    /// <exception cref="ApiException">the rotation cannot start</exception>
     public static Cluster Begin(Cluster cluster, CaConfigDto? config, ManagerContext manager)
     {
         var state = manager.Store.Current;

@@ -15,10 +15,8 @@ internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, stri
         $"/containers/{Uri.EscapeDataString(Id)}{action}{http.Request.QueryString.ToUriComponent()}";
 }
 
-/// <summary>
-/// Finds the node of a container or an exec: in the cache or the cluster state, or else by querying all Docker engines.
-/// The state has the containers of tasks, and standalone (<c>docker run</c>) containers.
-/// </summary>
+/// <summary>Finds the node of a container or exec: in the cache or cluster state, or else in the engines.</summary>
+/// <remarks>The state has the containers of tasks, and standalone (<c>docker run</c>) containers.</remarks>
 internal static class ContainerLocator
 {
     private const int ShortIdLength = 12;
@@ -50,7 +48,7 @@ internal static class ContainerLocator
         return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(notFound);
     }
 
-    /// <summary>Remembers, for when the node is unreachable, whether it has a namesake that the state lacks.</summary>
+    /// <summary>Remembers, for an outage, whether the node has such a container that the state lacks.</summary>
     public static void RecordName(EngineView view, NodeEngine engine, string name, bool exists)
     {
         var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
@@ -68,15 +66,21 @@ internal static class ContainerLocator
             && record.Name == text && view.Of(record.NodeId) is { } recorded
             && results.Unreachable.Any(result => result.Engine == recorded))
             return new(view, recorded, text);
-        // A name takes precedence over the prefix of an id, as on one engine.
-        if (results.Found.Where(found => found.Value.Text("Name") == $"/{text}").ToImmutableArray()
-            is { IsEmpty: false } named)
+        return SelectMatch(view, results, text, notFound);
+    }
+
+    /// <summary>A name takes precedence over the prefix of an id, as on one engine.</summary>
+    private static LocatedContainer SelectMatch(
+        EngineView view, EngineResults<JsonNode> results, string text, string notFound)
+    {
+        var named = results.Found.Where(found => found.Value.Text("Name") == $"/{text}").ToImmutableArray();
+        if (!named.IsEmpty)
             results = results with { Found = named };
         else if (text.Length < ShortIdLength && !results.Unreachable.IsEmpty)
             throw results.NotFound(notFound); // "db" may be a name on the unreachable node
         results.RequireUnique("container", text);
         var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(notFound);
-        if (container.Text("Name") == $"/{text}")
+        if (!named.IsEmpty)
             RequireUnambiguousName(view, results, text);
         view.Clients.CacheNode(container.Text("Id"), holder);
         return new(view, holder, container.Text("Id"));

@@ -15,10 +15,8 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
 
     private readonly Dictionary<NodeEngine, (Task Reading, Cursor Cursor)> _followed = [];
 
-    /// <summary>
-    /// The Docker socket that tasks mount gets both cluster and engine events. swarmnet's own socket gets engine events
-    /// only on request, because released clients expect only cluster events.
-    /// </summary>
+    /// <summary>The Docker socket that tasks mount always gets engine events; swarmnet's own only on request.</summary>
+    /// <remarks>Released clients expect only cluster events there.</remarks>
     public static bool IsRequested(HttpContext http, EngineView view, ListFilters filters) =>
         !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
         && (RawConnection.KindOf(http) != ApiSocketKind.Own || SelectsEngineEvents(http, filters));

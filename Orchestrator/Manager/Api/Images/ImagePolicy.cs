@@ -28,19 +28,19 @@ internal static class ImagePolicy
     {
         foreach (var change in changes)
             if (change.Value is Service service)
-                Admit(state, state.Service(service.Id)?.Spec.Template, service.Spec);
+                AdmitChanged(state, state.Service(service.Id)?.Spec.Template, service.Spec);
     }
 
-    private static void Admit(StateSnapshot state, TaskTemplate? old, ServiceSpec next)
+    private static void AdmitChanged(StateSnapshot state, TaskTemplate? old, ServiceSpec next)
     {
         if (next.Template.Container.Image != old?.Container.Image)
-            Admit(state, next, next.Template.Container.Image);
+            AdmitImage(state, next, next.Template.Container.Image);
         foreach (var podContainer in next.Template.PodContainers())
             if (podContainer.Container.Image != old?.PodContainer(podContainer.Name)?.Container.Image)
-                Admit(state, next, podContainer.Container.Image);
+                AdmitImage(state, next, podContainer.Container.Image);
     }
 
-    private static void Admit(StateSnapshot state, ServiceSpec spec, string image)
+    private static void AdmitImage(StateSnapshot state, ServiceSpec spec, string image)
     {
         var ns = Namespaces.FromStored(spec.Namespace);
         Require(state, ns, image);
@@ -52,7 +52,6 @@ internal static class ImagePolicy
     }
 
     /// <param name="ns">the name of the namespace that is to run the image</param>
-    /// <exception cref="ApiException">the image belongs to another namespace or another registry</exception>
     public static void Require(StateSnapshot state, string ns, string image)
     {
         var owner = PrivateImages.OwnerOf(image);

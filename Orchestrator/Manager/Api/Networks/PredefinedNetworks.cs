@@ -4,10 +4,8 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>
-/// The predefined networks of every node, as an engine reports them. A service attaches to one by name, which a
-/// client gets by inspecting the network in swarm scope.
-/// </summary>
+/// <summary>The predefined networks of every node, as an engine reports them.</summary>
+/// <remarks>A service attaches to one by name, which a client gets by inspecting the network in swarm scope.</remarks>
 internal static class PredefinedNetworks
 {
     public const string SwarmScope = "swarm";

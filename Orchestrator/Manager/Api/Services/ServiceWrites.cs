@@ -97,18 +97,15 @@ internal static class ServiceWrites
     }
 
     /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
-    /// <param name="extraChanges">preconditions on the domains' secrets, and the changes that grow full networks</param>
+    /// <param name="extraChanges">preconditions on the domains' secrets, and changes that grow full networks</param>
     private static Service Allocate(
         StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> extraChanges)
     {
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
         service = PullCredentials.WithCopy(state, service);
-        // A conflict over a route is a 409 that names the route's owner. Every other failure is a 400.
         if (!ServiceClaims.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
-            throw RouteAdmission.Check(state, service) is { IsConflict: true } route && route.Message == problem
-                ? new(409, problem, ErrorCodes.InUse) { ConflictsWith = route.Owner is { } name ? [name] : null }
-                : AllocationError(problem, PublishedPorts.FindConflict(state, service));
+            throw AllocationError(state, service, problem);
         if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
             throw ApiException.Bad(certificate);
         extraChanges = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Require), .. growth];
@@ -124,13 +121,17 @@ internal static class ServiceWrites
                 throw ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");
     }
 
-    /// <remarks>A clash with the overlay's UDP port is no conflict: released clients exit with 1 for it.</remarks>
-    private static ApiException AllocationError(string problem, PortConflict? conflict) =>
-        conflict is { IsDataPort: false } && conflict.Message == problem
-            ? new(400, problem, ErrorCodes.InUse) { ConflictsWith = conflict.Owner is { } name ? [name] : null }
-            : ApiException.Bad(problem);
+    /// <summary>A conflict names the owner of the route (409) or port (400). Every other failure is a 400.</summary>
+    private static ApiException AllocationError(StateSnapshot state, Service service, string problem)
+    {
+        if (RouteAdmission.Check(state, service) is { IsConflict: true } route && route.Message == problem)
+            return new(409, problem, ErrorCodes.InUse) { ConflictsWith = route.Owner is { } name ? [name] : null };
+        // A clash with the overlay's UDP port is no conflict: released clients exit with 1 for it.
+        if (PublishedPorts.FindConflict(state, service) is { IsDataPort: false } port && port.Message == problem)
+            return new(400, problem, ErrorCodes.InUse) { ConflictsWith = port.Owner is { } owner ? [owner] : null };
+        return ApiException.Bad(problem);
+    }
 
-    /// <param name="authOf">selects the registry credentials, given the stored service</param>
     public static Task<IReadOnlyList<string>> UpdateAsync(
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
         CancellationToken ct, bool isDeployment = false)
@@ -171,7 +172,7 @@ internal static class ServiceWrites
                 .Select(entry => entry.Value is ServiceRevision revision
                     ? entry with { Value = revision with { Author = author } }
                     : entry);
-            return OneShots.Protect(state, old, [.. changes]);
+            return OneShots.Protect(state, old, [.. changes]); // the update waits for running migration jobs
         }, ct);
         return changed is null ? null : warnings;
     }
@@ -205,8 +206,10 @@ internal static class ServiceWrites
         string[] hazards = [];
         var warnings = await ReplaceAsync(manager, target, (state, old) =>
         {
-            var before = number is { } given ? StoredRevision(state, old, given).Spec : Revisions.PreviousSpec(state, old)
-                ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
+            var before = number is { } given
+                ? StoredRevision(state, old, given).Spec
+                : Revisions.PreviousSpec(state, old)
+                    ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
             hazards = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
         }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
@@ -252,7 +255,6 @@ internal static class ServiceWrites
                 : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
                     + $"swarmnet service history {service.Spec.Name}"), ct);
 
-    /// <summary>Applies a decision to an update that is in progress or paused.</summary>
     private static Task<IReadOnlyList<string>> DecideAsync(ManagerContext manager, ServiceVersion target,
         Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
         manager.CommitAsync(state =>
@@ -309,10 +311,8 @@ internal static class ServiceWrites
             $"service {service.Spec.Name} has no stored revision {number}: see swarmnet service history "
             + service.Spec.Name);
 
-    /// <summary>
-    /// Stores the changed service as its next revision. The caller's version must still be current when the change is
-    /// applied. Only the concurrent cleanup of a revision causes a retry.
-    /// </summary>
+    /// <summary>Stores the changed service as its next revision, if the caller's version is still current.</summary>
+    /// <remarks>Only the concurrent cleanup of a revision causes a retry.</remarks>
     private static Task<IReadOnlyList<string>> ReplaceAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
         UpdateState phase, string message, bool isDeployment, CancellationToken ct) =>

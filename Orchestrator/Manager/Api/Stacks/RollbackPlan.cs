@@ -7,11 +7,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>
-/// Lists the changes that roll a stack back to a revision: networks, files (secrets and configs), service names (like
-/// Kubernetes Services), services and backup policies are restored in that order, and objects that the revision lacks
-/// are removed. A hook is a Helm hook job. Pure; one per request.
-/// </summary>
+/// <summary>Lists the changes that roll a stack back to a revision, in their order. Pure; one per request.</summary>
+/// <remarks>A file is a secret or a config, a service name is like a Kubernetes Service, and a hook is a Helm hook job.
+/// Objects that the revision lacks are removed.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 {
@@ -26,27 +24,14 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     {
         var services = InStartOrder(revision.Services.Where(service => !_target.IsSkipped(service.Spec)));
         WarnAboutSkippedJobs();
-        foreach (var network in revision.Networks.Select(network => network.Spec))
-            if (network.Labels.GetValueOrDefault(StackLabels.Namespace) == revision.Stack
-                && state.NetworkNamed(network.Name) is null)
-                Restore(StackChangeDto.Network, network.Name, current: null);
+        AddNetworks();
         foreach (var file in StackRetention.FilesOf(state, revision))
             AddFile(file, services);
-        foreach (var name in revision.ServiceNames)
-        {
-            var current = state.Named(StoredKinds.ServiceNames, name.Name);
-            if (current is null || !Canonical.Same(current.Spec, _target.Resolve(name)))
-                Restore(StackChangeDto.ServiceName, name.Name, current);
-        }
+        AddServiceNames();
         services.ForEach(AddService);
         AddBackupPolicies();
-        Remove(
-            StackChangeDto.Service,
-            _objects.Services.Where(item => !RollbackTarget.IsHook(item.Spec)).Select(item => item.Spec.Name),
-            revision.Services.Select(item => item.Spec.Name));
-        Remove(
-            StackChangeDto.ServiceName, _objects.ServiceNames.Select(item => item.Spec.Name),
-            revision.ServiceNames.Select(item => item.Name));
+        RemoveLaterBackupPolicies();
+        AddRemovals();
         WarnAboutLaterRevisions();
         return new StackRollbackDto
         {
@@ -55,6 +40,32 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             Services = [.. services.Select(service => service.Spec.Name)],
             Warnings = _warnings,
         };
+    }
+
+    private void AddNetworks()
+    {
+        foreach (var network in revision.Networks.Select(network => network.Spec))
+            if (network.Labels.GetValueOrDefault(StackLabels.Namespace) == revision.Stack // not an external network
+                && state.NetworkNamed(network.Name) is null)
+                Restore(StackChangeDto.Network, network.Name, current: null);
+    }
+
+    private void AddServiceNames()
+    {
+        foreach (var name in revision.ServiceNames)
+        {
+            var current = state.Named(StoredKinds.ServiceNames, name.Name);
+            if (current is null || !Canonical.Same(current.Spec, _target.Resolve(name)))
+                Restore(StackChangeDto.ServiceName, name.Name, current);
+        }
+    }
+
+    private void AddRemovals()
+    {
+        var specs = _objects.Services.Select(item => item.Spec).Where(spec => !RollbackTarget.IsHook(spec));
+        Remove(StackChangeDto.Service, specs.Select(spec => spec.Name), revision.Services.Select(old => old.Spec.Name));
+        var names = _objects.ServiceNames.Select(item => item.Spec.Name);
+        Remove(StackChangeDto.ServiceName, names, revision.ServiceNames.Select(old => old.Name));
     }
 
     private static string SourceOf(Mount mount) => Path.TrimEndingDirectorySeparator(mount.Source);
@@ -102,7 +113,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     private void AddFile(RecordedFile file, List<RecordedService> services)
     {
         var (kind, current) = (RollbackTarget.KindOf(file), _target.Current(file));
-        if (_target.Content(file) is not { } content)
+        if (_target.Content(file) is not { } content) // the revision's version of the file was removed
         {
             if (current is not null)
                 _warnings.Add($"{kind} {file.Name} keeps its present content: that of revision {revision.Number} was "
@@ -121,7 +132,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             _restoredFiles.Add(file.Id);
             Restore(kind, file.Name, current);
         }
-        else if (_objects.Owns(current) && !current.Labels.SequenceEqual(file.Labels))
+        else if (_objects.Owns(current) && !current.Labels.SequenceEqual(file.Labels)) // only the labels differ
             Restore(kind, file.Name, current);
     }
 
@@ -160,6 +171,11 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                     _warnings.Add(moved);
             }
         }
+    }
+
+    /// <summary>Removes the policies that the stack created after the revision. An adopted one is older.</summary>
+    private void RemoveLaterBackupPolicies()
+    {
         var added = _objects.BackupPolicies
             .ExceptBy(revision.BackupPolicies.Select(policy => policy.Volume), policy => policy.Volume).ToList();
         _warnings.AddRange(added.Select(policy => policy.IsAdopted

@@ -5,10 +5,8 @@ using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>
-/// Warns about <see cref="ImageVolumes"/> when a spec is stored, for clients that do not wait for the tasks. If neither
-/// an engine nor the registry describes an image in time, only the tasks report its volumes.
-/// </summary>
+/// <summary>Warns about an image's unmounted <c>VOLUME</c> paths, for clients that do not wait for tasks.</summary>
+/// <remarks>If no engine or registry describes the image in time, only the tasks report them.</remarks>
 internal static class ImageVolumeWarnings
 {
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(3);
@@ -27,17 +25,22 @@ internal static class ImageVolumeWarnings
             return [];
         using var timeout = new CancellationTokenSource(LookupTimeout, context.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
-        var changed = ContainersOf(spec).Where(container => previous is null || !ContainersOf(previous).Any(
-            old => old.Image == container.Image && TargetsOf(old).SequenceEqual(TargetsOf(container))));
-        var paths = await Task.WhenAll(changed.Select(async container => ImageVolumes.Uncovered(
-            container, await ReadAsync(context, manager, container.Image,
-                PullCredentials.For(manager.State, service, container.Image), limit.Token))));
+        var changed = ContainersOf(spec).Where(container => previous is null || IsChanged(container, previous));
+        var paths = await Task.WhenAll(changed.Select(async container =>
+        {
+            var auth = PullCredentials.For(manager.State, service, container.Image);
+            var declared = await ReadAsync(context, manager, container.Image, auth, limit.Token);
+            return ImageVolumes.Uncovered(container, declared);
+        }));
         return paths.SelectMany(each => each).Distinct().Select(path => ImageVolumes.Warning(spec, path));
     }
 
     private static IEnumerable<ContainerSpec> ContainersOf(ServiceSpec spec) => spec.Template.PodContainers()
         .Where(item => item.Kind == PodContainerKind.Sidecar).Select(item => item.Container)
         .Prepend(spec.Template.Container);
+
+    private static bool IsChanged(ContainerSpec container, ServiceSpec previous) => !ContainersOf(previous)
+        .Any(old => old.Image == container.Image && TargetsOf(old).SequenceEqual(TargetsOf(container)));
 
     private static IEnumerable<string> TargetsOf(ContainerSpec container) =>
         container.Mounts.Select(mount => mount.Target);

@@ -8,10 +8,7 @@ namespace Orchestrator.Manager.Leader.Certificates;
 /// <param name="Custom">set if the source is a secret</param>
 internal sealed record CertificateDemand(string Namespace, CertificateSource Source, UserCertificate? Custom)
 {
-    /// <summary>
-    /// By host. If services share a host, a secret wins over ACME, and ACME over the internal CA. Among secrets, the
-    /// certificate that expires last wins. The oldest service determines the namespace.
-    /// </summary>
+    /// <summary>By host. Of the services that share a host, the oldest determines the namespace.</summary>
     public static SortedDictionary<string, CertificateDemand> Of(StateSnapshot state)
     {
         var demands = new SortedDictionary<string, CertificateDemand>(StringComparer.Ordinal);
@@ -31,6 +28,7 @@ internal sealed record CertificateDemand(string Namespace, CertificateSource Sou
         return demands;
     }
 
+    /// <summary>A secret beats ACME, which beats the internal CA. Among secrets, the latest expiry wins.</summary>
     private bool IsBetterThan(CertificateDemand other) =>
         Rank > other.Rank || Custom?.Certificate?.NotAfter > other.Custom?.Certificate?.NotAfter;
 

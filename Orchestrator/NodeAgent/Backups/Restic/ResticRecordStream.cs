@@ -11,7 +11,6 @@ internal sealed class ResticRecordStream(Stream output) : ForwardStream
 
     public override bool CanWrite => false;
 
-    /// <exception cref="ResticException">a line is too long</exception>
     public static async Task ReadLinesAsync(Stream output, Action<string> onLine, CancellationToken ct)
     {
         await using var records = new ResticRecordStream(output);

@@ -42,9 +42,9 @@ internal sealed record DnsQuery
     internal static DnsQuery? Parse(ReadOnlyMemory<byte> message)
     {
         var bytes = message.Span;
-        if (bytes.Length < HeaderBytes || Number(bytes, 4) != 1)
+        if (bytes.Length < HeaderBytes || Number(bytes, 4) != 1) // QDCOUNT
             return null;
-        if (NameEnd(bytes, HeaderBytes) is not { } end || bytes.Length < end + 4)
+        if (NameEnd(bytes, HeaderBytes) is not { } end || bytes.Length < end + 4) // QTYPE and QCLASS follow the name
             return null;
         var size = EdnsSize(bytes, end + 4);
         return new DnsQuery
@@ -66,12 +66,13 @@ internal sealed record DnsQuery
     /// <returns>the client's EDNS UDP payload size; null if it sends none</returns>
     private static int? EdnsSize(ReadOnlySpan<byte> bytes, int at)
     {
+        // The header counts the records of three sections. After its name, each has TYPE, CLASS, TTL and RDLENGTH.
         for (var left = Number(bytes, 6) + Number(bytes, 8) + Number(bytes, 10); left > 0; left--)
         {
             if (NameEnd(bytes, at) is not { } end || bytes.Length < end + 10)
                 return null;
             if (Number(bytes, end) == OptionType)
-                return Number(bytes, end + 2);
+                return Number(bytes, end + 2); // an OPT record has the size in its CLASS field
             at = end + 10 + Number(bytes, end + 8);
         }
         return null;

@@ -2,10 +2,8 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>
-/// The <c>iptables</c> commands that add or remove swarmnet's rules, given the output of <c>iptables -S</c>. The
-/// interface <c>sn0</c> leads from the host to the overlay networks, and the tunnel is WireGuard's device. Pure.
-/// </summary>
+/// <summary>The commands that add or remove swarmnet's rules, given the output of <c>iptables -S</c>. Pure.</summary>
+/// <remarks>Interface <c>sn0</c> leads from the host to the overlay networks. The tunnel is WireGuard's.</remarks>
 internal static partial class FirewallPlan
 {
     private const string Input = "INPUT";
@@ -83,14 +81,14 @@ internal static partial class FirewallPlan
         listing.Contains($"-P {chain} DROP")
         || RulesOf(listing, chain).Any(rule => CatchAllRule().Match(rule).Groups["deny"].Success);
 
-    /// <summary>
-    /// The number of rules that must precede ours: up to Docker's last jump, so that they restrict a service as they do
-    /// a container. Without Docker, all other rules before the catch-all rule.
-    /// </summary>
-    private static int InsertPosition(string[] forward) => 1 + (forward.Contains($"-j {DockerUser}")
-        ? Array.FindLastIndex(forward, rule => rule.StartsWith("-j DOCKER-", StringComparison.Ordinal))
-        : forward.TakeWhile(rule => !CatchAllRule().IsMatch(rule)).ToList()
-            .FindLastIndex(rule => !OwnRules.Contains(rule)));
+    /// <summary>How many rules precede ours. Docker's do, so that they restrict a service as a container.</summary>
+    private static int InsertPosition(string[] forward)
+    {
+        if (forward.Contains($"-j {DockerUser}"))
+            return 1 + Array.FindLastIndex(forward, rule => rule.StartsWith("-j DOCKER-", StringComparison.Ordinal));
+        var beforeCatchAll = forward.TakeWhile(rule => !CatchAllRule().IsMatch(rule)).ToList();
+        return 1 + beforeCatchAll.FindLastIndex(rule => !OwnRules.Contains(rule));
+    }
 
     private static string TunnelMatch(string chain, string tunnel) =>
         $"{(chain == Input ? "-i" : "-o")} {tunnel} -p udp -m udp --dport ";

@@ -25,10 +25,8 @@ internal static class PrimaryRoutes
             }
     }
 
-    /// <summary>
-    /// The new primaries by virtual address: connections that lead elsewhere must be reset. An address without a
-    /// primary is left out, so that one failed probe or a short stall resets nothing.
-    /// </summary>
+    /// <summary>The new primaries by virtual address: connections that lead elsewhere must be reset.</summary>
+    /// <remarks>Omits an address without a primary, so that one failed probe or a short stall resets nothing.</remarks>
     /// <param name="before">null if it is unknown</param>
     internal static Dictionary<IPAddress, IPAddress> Moved(NetworkView? before, NetworkView view)
     {

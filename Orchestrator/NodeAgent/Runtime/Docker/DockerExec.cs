@@ -6,13 +6,11 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Runs a client's exec command in a container. The engine can neither signal a command nor end it when its client
-/// disconnects, so the daemon does both by process id.
-/// </summary>
+/// <summary>Runs a client's exec command in a container.</summary>
+/// <remarks>The engine can neither signal a command nor end it on a disconnect, so this does both by PID.</remarks>
 internal sealed class DockerExec(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
 {
-    /// <summary>Detaching cannot be disabled, so the sequence is unlikely. The engine delays its first key.</summary>
+    /// <summary>Detaching cannot be disabled, so these keys are unlikely. The engine delays the first one.</summary>
     private const string DetachKeys = "ctrl-^,ctrl-@,ctrl-_,ctrl-],q,ctrl-@,z,ctrl-_";
 
     /// <summary>The read-ahead buffer's limit. The engine and the pipes before it hold about 1.5 MB.</summary>
@@ -65,7 +63,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
     private async Task<int> RelayAsync(NetworkStream stream, ExecStreamRequest request, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var others = Task.WhenAll(SendInputAsync(stream, request, stop.Token), ControlAsync(request, stop.Token));
+        var inputs = Task.WhenAll(SendInputAsync(stream, request, stop.Token), ControlAsync(request, stop.Token));
         try
         {
             await SendOutputAsync(new ExecOutput(stream, request.Tty), ct);
@@ -74,14 +72,12 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         finally
         {
             await stop.CancelAsync();
-            await others.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await inputs.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>
-    /// The engine discards output that is still unread 2 s after the command has exited. While a slow client blocks a
-    /// send, this therefore polls for the exit, and then buffers the remaining output (the read-ahead).
-    /// </summary>
+    /// <summary>While a slow client blocks a send, polls for the exit, then buffers the rest (read-ahead).</summary>
+    /// <remarks>The engine discards output that is still unread 2 s after the command has exited.</remarks>
     private async Task SendOutputAsync(ExecOutput output, CancellationToken ct)
     {
         var checkedAt = time.GetTimestamp();
@@ -104,10 +100,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
     }
 
-    /// <summary>
-    /// The engine may not respond while it waits for the output of an exited command to be read, so a late response
-    /// starts the read-ahead too. Half of the limit stays free in case the engine was only slow.
-    /// </summary>
+    /// <summary>A late response starts the read-ahead too: the engine may be blocked on the unread output.</summary>
+    /// <remarks>Half of the limit stays free, in case the command still runs and the engine was only slow.</remarks>
     private async Task<bool> QueryHasExitedAsync(ExecOutput output, CancellationToken ct)
     {
         using var query = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -199,29 +193,32 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         return _process;
     }
 
-    /// <summary>The end of the output does not prove that the command has exited.</summary>
     private async Task<int> ExitCodeAsync(bool isTerminal, CancellationToken ct)
     {
-        Engine.ContainerExecInspectResponse exec;
-        for (var start = time.GetTimestamp(); (exec = await InspectAsync(ct)).Running;)
-        {
-            // The engine has detached the terminal, so no key can end the command any more.
-            if (isTerminal && time.GetElapsedTime(start) > TerminalGrace)
-            {
-                if (await FindProcessAsync(ct) is { IsRunning: true } process)
-                    await process.StopAsync(time);
-                if (time.GetElapsedTime(start) > TerminalGrace + engine.ResponseTimeout)
-                    throw new RuntimeException(
-                        RuntimeFailure.Rejected, "the Docker engine closed the terminal, but the command still runs");
-            }
-            await Task.Delay(PollInterval, time, ct);
-        }
+        var exec = await WaitForExitAsync(isTerminal, ct);
         // Some engines report a detach as an exit with code 126, and leave the command running.
         if (isTerminal && HasStarted(exec) && await FindProcessAsync(ct) is { IsRunning: true } detached)
             await detached.StopAsync(time);
         return HasStarted(exec) && (int?)exec.ExitCode is { } code
             ? code
             : throw new RuntimeException(RuntimeFailure.Rejected, "the Docker engine did not start the command");
+    }
+
+    /// <summary>A command may outlive its output. With a detached terminal it is stopped: no key can end it.</summary>
+    private async Task<Engine.ContainerExecInspectResponse> WaitForExitAsync(bool isTerminal, CancellationToken ct)
+    {
+        Engine.ContainerExecInspectResponse exec;
+        for (var start = time.GetTimestamp(); (exec = await InspectAsync(ct)).Running;)
+        {
+            var isDetached = isTerminal && time.GetElapsedTime(start) > TerminalGrace;
+            if (isDetached && await FindProcessAsync(ct) is { IsRunning: true } process)
+                await process.StopAsync(time);
+            if (isDetached && time.GetElapsedTime(start) > TerminalGrace + engine.ResponseTimeout)
+                throw new RuntimeException(
+                    RuntimeFailure.Rejected, "the Docker engine closed the terminal, but the command still runs");
+            await Task.Delay(PollInterval, time, ct);
+        }
+        return exec;
     }
 
     /// <summary>A command that could not be started has an exit code but no process.</summary>

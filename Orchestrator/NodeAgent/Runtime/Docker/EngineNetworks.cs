@@ -31,9 +31,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private volatile bool _needsPrune;
 
     /// <returns>each network's name in the engine</returns>
-    /// <exception cref="RuntimeException">
-    /// Unavailable: the driver does not respond; Rejected: the engine cannot create such a network
-    /// </exception>
+    /// <exception cref="RuntimeException">Unavailable: the driver is down; Rejected: the engine refuses it</exception>
     public async Task<ImmutableArray<string>> CreateAsync(
         ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
@@ -42,7 +40,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var existing = await ListAsync(ct);
         var names = ImmutableArray.CreateBuilder<string>(networks.Length);
         foreach (var network in networks)
-            names.Add(await CreateAsync(network, existing, ct));
+            names.Add(await EnsureAsync(network, existing, ct));
         return names.MoveToImmutable();
     }
 
@@ -58,7 +56,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
             if (!_known.TryGetValue(name, out var network))
                 throw new RuntimeException(
                     RuntimeFailure.Pending, $"waiting for network {name}, which is not on this node's Docker engine");
-            await CreateAsync(network, ct);
+            await CreateOnceAsync(network, ct);
         }
         return missing.Length > 0;
     }
@@ -75,7 +73,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         {
             try
             {
-                await CreateAsync(network, existing, ct);
+                await EnsureAsync(network, existing, ct);
             }
             catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
             {
@@ -169,15 +167,15 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     }
 
     /// <param name="existing">the cluster's networks as last listed</param>
-    private async Task<string> CreateAsync(
+    private async Task<string> EnsureAsync(
         RuntimeNetwork network, Dictionary<NetworkId, NetworkResponse> existing, CancellationToken ct)
     {
-        var name = existing.GetValueOrDefault(network.Id)?.Name ?? await CreateAsync(network, ct);
+        var name = existing.GetValueOrDefault(network.Id)?.Name ?? await CreateOnceAsync(network, ct);
         _known[name] = network;
         return name;
     }
 
-    private async Task<string> CreateAsync(RuntimeNetwork network, CancellationToken ct)
+    private async Task<string> CreateOnceAsync(RuntimeNetwork network, CancellationToken ct)
     {
         using var nameLock = await _creating.EnterAsync(network.Name, ct);
         var existing = await ListAllAsync(ct);
@@ -190,7 +188,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
             request.Name = FallbackName(network);
         try
         {
-            await CreateAsync(request, network, ct);
+            await SendCreateAsync(request, network, ct);
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
@@ -202,7 +200,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         return request.Name;
     }
 
-    private async Task CreateAsync(NetworksCreateParameters request, RuntimeNetwork network, CancellationToken ct)
+    private async Task SendCreateAsync(NetworksCreateParameters request, RuntimeNetwork network, CancellationToken ct)
     {
         try
         {
@@ -215,7 +213,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         {
             // The name was taken just now, or is one of the engine's own.
             request.Name = FallbackName(network);
-            await CreateAsync(request, network, ct);
+            await SendCreateAsync(request, network, ct);
         }
     }
 
@@ -229,10 +227,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         Labels = LabelsOf(network),
     };
 
-    /// <summary>
-    /// A network with another driver. The settings of the node's config-only network are copied, because a network that
-    /// refers to another cannot have labels, and would not be recognized as the cluster's.
-    /// </summary>
+    /// <summary>Copies a config-only network's settings: a network that refers to it cannot have our labels.</summary>
     private NetworksCreateParameters ForeignRequest(RuntimeNetwork network, IList<NetworkResponse> existing)
     {
         var options = network.Options.ToDictionary();

@@ -3,10 +3,8 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
-/// <summary>
-/// Steers new connections to the next proxy process, which shares the port by SO_REUSEPORT. Before Linux 5.14 (no
-/// tcp_migrate_req), closing a listener resets the connections that it has not accepted yet.
-/// </summary>
+/// <summary>Steers new connections to the next proxy process, which shares the port by SO_REUSEPORT.</summary>
+/// <remarks>Before Linux 5.14 (no tcp_migrate_req), closing a listener resets its unaccepted connections.</remarks>
 internal static class ListenerHandover
 {
     private const int SocketLevel = 1;
