@@ -32,7 +32,6 @@ public sealed record RaftNodeOptions
     /// <summary>The minimum election timeout, at least 5 heartbeats. The actual one is up to twice as long.</summary>
     public TimeSpan Election { get; init; } = DefaultElection;
 
-    /// <summary>The maximum size of one command.</summary>
     public int MaxProposalBytes { get; init; } = DefaultMaxProposalBytes;
 
     /// <summary>The capacity of the proposal queue and of the request queue. Further callers wait.</summary>
@@ -53,9 +52,7 @@ public sealed record RaftNodeOptions
     /// <summary>Entries after which a snapshot is taken.</summary>
     public int SnapshotEntries { get; init; } = DefaultSnapshotEntries;
 
-    /// <summary>
-    /// Replaces <see cref="SnapshotEntries"/> while it returns a value. Called on the node's loop: it must not block.
-    /// </summary>
+    /// <summary>Unless null, replaces <see cref="SnapshotEntries"/>. Must not block the node's loop.</summary>
     public Func<ulong?> SnapshotEntriesOverride { get; init; } = static () => null;
 
     /// <summary>Bytes of commands after which a snapshot is taken, even after fewer entries.</summary>

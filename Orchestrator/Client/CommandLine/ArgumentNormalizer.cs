@@ -5,7 +5,8 @@ namespace Orchestrator.Client.CommandLine;
 /// <summary>
 /// Parses GNU-style flags as docker does: <c>--flag value</c>, <c>--flag=value</c>, <c>-dq</c>, <c>-pVALUE</c>.
 /// A flag that needs a value consumes the next word, even one with a leading dash. The output is unambiguous for any
-/// parser: every flag by its full name with <c>=</c>, then <c>--</c>, then the arguments.
+/// parser: every flag by its full name with <c>=</c>, then <c>--</c>, then the arguments. The private methods that
+/// read a flag return the index of the last word that they have consumed.
 /// </summary>
 internal sealed class ArgumentNormalizer(Command command, string path, bool stopAtFirstArgument)
 {
@@ -80,7 +81,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
                 return rest.Length == 0 ? i + 1 : i;
             }
             if (Find(name) is not { } option)
-                return name == "-h" ? RequestHelp(i) // the rest of the word may be a secret, as in -pPASSWORD
+                return name == "-h" ? RequestHelp(i) // the error omits the word's rest, a secret in -pPASSWORD
                     : throw UnknownFlag(at == 1 ? name : $"{name} in {word[..(at + 1)]}", name);
             if (rest.StartsWith('='))
                 return AddFlag(option, rest[1..], i);

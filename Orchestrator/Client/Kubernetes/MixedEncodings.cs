@@ -4,7 +4,7 @@ using System.Text.Unicode;
 
 namespace Orchestrator.Client.Kubernetes;
 
-/// <summary>Decodes concatenated manifests, each of which may be UTF-8 or UTF-16.</summary>
+/// <summary>Decodes manifests joined with <c>cat</c>, each of which may be UTF-8 or UTF-16.</summary>
 internal static partial class MixedEncodings
 {
     /// <returns>the text without the byte order marks of its files</returns>
@@ -32,10 +32,12 @@ internal static partial class MixedEncodings
         var tail = (chunk.LastIndexOf((byte)0) + 2) & ~1; // the end of the 16-bit unit with the last NUL
         if (tail >= chunk.Length)
             return chunk.Length;
-        if (chunk[..tail] is [.., 10, 0] or [.., 0, 10] && Utf8.IsValid(chunk[tail..]))
-            return tail; // a UTF-16 line feed, then valid UTF-8
+        var endsWithLineFeed = chunk[..tail] is [.., (byte)'\n', 0] or [.., 0, (byte)'\n'];
+        if (endsWithLineFeed && Utf8.IsValid(chunk[tail..]))
+            return tail;
+        // Non-ASCII UTF-16 may follow the last NUL, so look for the start of a manifest at a 16-bit boundary.
         var starts = Utf8Start().Matches(Encoding.Latin1.GetString(chunk[tail..]));
-        return (tail + starts.FirstOrDefault(start => start.Index % 2 == 0)?.Index) ?? chunk.Length;
+        return starts.FirstOrDefault(start => start.Index % 2 == 0) is { } first ? tail + first.Index : chunk.Length;
     }
 
     /// <summary>A UTF-16 byte order mark (BOM). ASCII must follow, because two characters can mimic a BOM.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Recognizes a database replica's local volume ("copy"), which must not return to older data. Pure.</summary>
+/// <summary>Recognizes the local volume of a database replica, which must not return to older data. Pure.</summary>
 internal static class ReplicaVolumes
 {
     /// <summary>The backup policy dumps only one replica, or the service has a probe that finds the primary.</summary>
@@ -27,7 +27,8 @@ internal static class ReplicaVolumes
         var catalog = new BackupCatalog(state);
         if (catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not { } policy)
             return text;
-        var backupName = BackupCatalog.Arguments(copy.Namespace, catalog.BackupNameOf(copy.Namespace, copy.DisplayName));
+        var backup = catalog.BackupNameOf(copy.Namespace, copy.DisplayName);
+        var backupName = BackupCatalog.Arguments(copy.Namespace, backup);
         var preparation = policy.Settings.Command.IsEmpty ? "" : $"stop the clients, run {reset}, and then ";
         return $"{text}; otherwise restore the backup: {preparation}swarmnet volume restore {backupName}";
     }

@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Keeps a volume that was replaced by accident, as by an empty one, from superseding its good backups. A lineage is
-/// the ID of a volume's data: it changes on replacement, and is a tag on each snapshot. Snapshots of a new lineage
+/// Keeps backups of an accidentally replaced volume, such as an empty one, from superseding its good backups. A lineage
+/// is the ID of a volume's data: it changes on replacement, and is a tag on each snapshot. Snapshots of a new lineage
 /// count as "replaced" until a user accepts it, with <c>--accept</c> or by restoring one. Snapshots before version 0.4
 /// lack the tag, so theirs is inferred from past backup runs and from the volume's record (its copy). Pure.
 /// </summary>
@@ -84,6 +84,7 @@ public sealed class VolumeLineage
     /// <summary>Taken by this cluster, or by one that it was restored from.</summary>
     private bool IsRelated(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
+    /// <summary>Whether the volume still has the data of this snapshot, judged by the last run, else by age.</summary>
     private bool HasDataOfUntagged(Volume copy, ResticSnapshot untagged)
     {
         if (!IsRelated(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
@@ -93,20 +94,28 @@ public sealed class VolumeLineage
 
     private IEnumerable<ResticSnapshot> UntaggedReplaced()
     {
-        var untagged = _snapshots.Where(s => !SnapshotNames.HasLineage(s)).ToList();
-        // 1. The backup that took the snapshot warned that the volume was replaced.
-        var warned = untagged.FindAll(s => _succeededRuns.Any(run => !run.IsRestore && SnapshotNames.BelongsTo(s, run)
-            && ReleasedTexts.FoundReplacedVolume(run)));
-        List<ResticSnapshot> found = [.. warned];
-        // 2. Old runs are pruned, so if the copy is still that replacement, all snapshots since its creation count.
-        if (warned.Count > 0 && _copy is { Origin: "" } && _succeededRuns[^1].Lineage != _copy.Lineage)
-            found.AddRange(untagged.Where(s => IsRelated(s) && s.Time > _copy.Meta.CreatedAt));
-        // 3. A later backup's tag, or a restored copy, names the last accepted snapshot. Those in between count.
-        foreach (var later in _snapshots.DistinctBy(SnapshotNames.ReplacedLineageOf))
-            found.AddRange(Between(SnapshotNames.ReplacedLineageOf(later), later.Time));
-        return _copy is null ? found : found.Concat(Between(_copy.Lineage, _copy.Meta.CreatedAt));
-
-        IEnumerable<ResticSnapshot> Between(string? lineage, DateTimeOffset end) =>
-            untagged.SkipWhile(s => SnapshotNames.LineageOf(s) != lineage).Skip(1).Where(s => s.Time < end);
+        var warned = Untagged.Where(WasReportedAsReplaced).ToList();
+        return warned.Concat(warned.Count > 0 ? TakenOfReplacement() : []).Concat(TakenAfterLastAccepted());
     }
+
+    private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasLineage(s));
+
+    private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
+        !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && ReleasedTexts.FoundReplacedVolume(run));
+
+    /// <summary>Old runs are pruned, so if the volume is still the replacement, all its snapshots count.</summary>
+    private IEnumerable<ResticSnapshot> TakenOfReplacement() =>
+        _copy is { Origin: "" } copy && _succeededRuns[^1].Lineage != copy.Lineage
+            ? Untagged.Where(s => IsRelated(s) && s.Time > copy.Meta.CreatedAt)
+            : [];
+
+    /// <summary>A later backup's tag, or a restored volume, names the last accepted snapshot before it.</summary>
+    private IEnumerable<ResticSnapshot> TakenAfterLastAccepted() => _snapshots
+        .DistinctBy(SnapshotNames.ReplacedLineageOf)
+        .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedLineageOf(later), later.Time))
+        .Concat(_copy is null ? [] : UntaggedBetween(_copy.Lineage, _copy.Meta.CreatedAt));
+
+    /// <param name="lineage">identifies the first snapshot: each untagged one has a lineage of its own</param>
+    private IEnumerable<ResticSnapshot> UntaggedBetween(string? lineage, DateTimeOffset end) =>
+        Untagged.SkipWhile(s => SnapshotNames.LineageOf(s) != lineage).Skip(1).Where(s => s.Time < end);
 }

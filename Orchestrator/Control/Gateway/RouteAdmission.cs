@@ -17,6 +17,7 @@ public static class RouteAdmission
     public static RouteRefusal? Check(StateSnapshot state, Service service)
     {
         var (spec, old) = (service.Spec, state.Unscoped.Service(service.Id));
+        // Errors in the spec itself come before conflicts with other services.
         var invalid = GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
             ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec) ?? DomainProblem(state, service, old);
         if (invalid is not null)
@@ -138,6 +139,7 @@ public static class RouteAdmission
         }
         return null;
 
+        // The route for "/" of a host: an exact name wins over a wildcard, and the new spec over the stored routes.
         HttpRoute? Match(string host) =>
             Exact(host) ?? (host.Split('.', 2) is [_, var parent] ? Exact($"*.{parent}") : null);
 

@@ -21,7 +21,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private readonly Dictionary<ServiceId, ImmutableArray<Service>> _peers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>Services whose ready tasks an admitted stop relies on; true if each must be a precondition.</summary>
+    /// <summary>Services whose ready tasks an admitted stop relies on; see <see cref="RequiredTasksOf"/>.</summary>
     private readonly Dictionary<ServiceId, bool> _reliedOn = [];
 
     private bool _hasWaitedForOthers;
@@ -52,10 +52,10 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     {
         // A running restore comes first, because it also delays the stops that ignore budgets.
         var rule = StopRules.Of(cause);
-        if (rule.WaitsForRestore && RestoreAmong(tasks) is { } copy)
+        if (rule.WaitsForRestore && RestoreAmong(tasks) is { } volume)
         {
             _hasWaitedForOthers = true;
-            return VolumeHolds.ReasonOf(copy);
+            return VolumeHolds.ReasonOf(volume);
         }
         if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
             return null;
@@ -82,7 +82,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         if (ReasonToWait(tasks, cause) is { } reason)
             return reason;
         var rule = StopRules.Of(cause);
-        if (rule.Budget >= BudgetRule.AtLeastOne)
+        if (rule.Budget >= BudgetRule.AtLeastOne) // budgets are enforced, not ignored or merely preferred
             AddPreconditions(ServingAmong(tasks, rule), rule);
         CountAsStopped(tasks);
         return null;
@@ -96,14 +96,10 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
                 _replicas.GetValueOrDefault(task.ServiceId)?.Remove(task);
     }
 
-    /// <summary>
-    /// Preconditions on the ready tasks that the admitted stops rely on. If two decisions use the same snapshot, each
-    /// changes a task that the other requires, so the store accepts only the first. A service's own decisions are
-    /// sequential, so they may require only the tasks that a backup or move could stop meanwhile.
-    /// </summary>
+    /// <summary>Preconditions on the ready tasks that the admitted stops rely on. If two decisions use one snapshot,
+    /// each changes a task that the other requires, so the store accepts only the first.</summary>
     public IEnumerable<Change> Conditions() => _reliedOn
-        .Where(counted => counted.Value || !_state.Volumes.IsEmpty)
-        .SelectMany(counted => ReplicasOf(counted.Key).Tasks.Where(task => counted.Value || IsOnNodeWithHold(task)))
+        .SelectMany(entry => RequiredTasksOf(entry.Key, requiresAll: entry.Value))
         .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
 
     public static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
@@ -116,28 +112,39 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     private static string Replicas(int count) => count == 1 ? "1 replica" : $"{count} replicas";
 
+    /// <param name="requiresAll">false for only the tasks that a backup or move could stop meanwhile</param>
+    private IEnumerable<ServiceTask> RequiredTasksOf(ServiceId service, bool requiresAll)
+    {
+        if (requiresAll)
+            return ReplicasOf(service).Tasks;
+        return _state.Volumes.IsEmpty ? [] : ReplicasOf(service).Tasks.Where(IsOnNodeWithHold);
+    }
+
     private Volume? RestoreAmong(IEnumerable<ServiceTask> tasks) => _state.Volumes.IsEmpty
         ? null
-        : tasks.Select(task => VolumeHolds.RestoredBy(_state, task)).FirstOrDefault(copy => copy is not null);
+        : tasks.Select(task => VolumeHolds.RestoredBy(_state, task)).FirstOrDefault(volume => volume is not null);
 
     private string? ExceededLimit(ServiceTask[] serving, StopRule rule)
     {
         var ids = serving.Select(task => task.Id).ToHashSet();
-        foreach (var limit in LimitsOf(serving, rule))
-        {
-            var lost = LostSlots(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
-            var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
-                - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
-            if (lost.Length == 0 || othersDown + lost.Length <= limit.Max || (othersDown == 0 && limit.AllowsOneStop))
-                continue;
-            return othersDown == 0
-                ? $"{limit.Text}, but {Replicas(lost.Length)} would have to stop"
-                : $"{limit.Text}, and {Replicas(othersDown)} {(othersDown == 1 ? "is" : "are")} not ready";
-        }
-        return null;
+        return LimitsOf(serving, rule).Select(limit => ViolationOf(limit, serving, ids))
+            .FirstOrDefault(text => text is not null);
     }
 
-    /// <summary>One task for each slot that these stops would leave without a ready task.</summary>
+    private string? ViolationOf(Limit limit, ServiceTask[] serving, HashSet<TaskId> ids)
+    {
+        var lost = LostSlots(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
+        // A slot whose task is only starting is both lost and unavailable, and must not count twice.
+        var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
+            - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
+        if (lost.Length == 0 || othersDown + lost.Length <= limit.Max)
+            return null;
+        if (othersDown == 0)
+            return limit.AllowsOneStop ? null : $"{limit.Text}, but {Replicas(lost.Length)} would have to stop";
+        return $"{limit.Text}, and {Replicas(othersDown)} {(othersDown == 1 ? "is" : "are")} not ready";
+    }
+
+    /// <summary>One task for each slot (replica) that these stops would leave without a ready task.</summary>
     private ServiceTask[] LostSlots(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
     [
         .. tasks.Where(task => !ReplicasOf(task.ServiceId).IsReadyWithout(task.SlotKey, stopped))
@@ -153,7 +160,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         foreach (var task in LostSlots(withPeers, [.. serving.Select(item => item.Id)]))
         {
             if (rule.Pace != Pace.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
-                continue; // parallelism 0 means all at once
+                continue; // parallelism 0 means all at once, but does not apply to a backup or move
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
                 .FirstOrDefault(other => PeerOutages.MustWaitFor(_state, other, task, Serves, now));
@@ -175,14 +182,15 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         return others;
     }
 
-    /// <summary>Selects the services whose ready tasks become <see cref="Conditions"/>.</summary>
     private void AddPreconditions(ServiceTask[] serving, StopRule rule)
     {
         foreach (var task in serving)
             _reliedOn.TryAdd(task.ServiceId, false);
-        // Only updates and drains are decided by the service's own reconciliation.
+        // Updates and drains are decided by the service's own reconciliations. Those are sequential and cannot race
+        // each other, so a large service need not require all its tasks.
+        var isOwnDecision = rule.Pace == Pace.Parallelism && !SpansServices;
         foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
-            if (rule.Pace != Pace.Parallelism || SpansServices || ReplicasOf(service).Expected <= MaxPreconditions)
+            if (!isOwnDecision || ReplicasOf(service).Expected <= MaxPreconditions)
                 _reliedOn[service] = true;
         foreach (var peer in serving.SelectMany(task => PeersOf(task, rule)))
             _reliedOn[peer.Id] = true;
@@ -191,14 +199,13 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private static int ParallelismOf(Service service) =>
         (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
 
-    private bool IsOnNodeWithHold(ServiceTask task) =>
-        (task.Grant is { Shared.IsEmpty: false } || _state.SpecOf(task).Template.HasMounts())
-        && _state.VolumesOn(task.NodeId!.Value).Any(copy => copy.Hold is not null);
+    private bool IsOnNodeWithHold(ServiceTask task) => (IsSharer(task) || _state.SpecOf(task).Template.HasMounts())
+        && _state.VolumesOn(task.NodeId!.Value).Any(volume => volume.Hold is not null);
 
-    /// <summary>
-    /// The tasks whose stop reduces availability. Unready tasks are excluded, so an update can repair a broken service.
-    /// A backup or move repairs nothing, so for those a starting task counts too.
-    /// </summary>
+    private static bool IsSharer(ServiceTask task) => task.Grant is { Shared.IsEmpty: false };
+
+    /// <summary>The tasks whose stop reduces availability. Unready ones are excluded, so that an update can repair a
+    /// service. A backup or move (<see cref="Pace.OneByOne"/>) repairs nothing, so starting tasks count.</summary>
     private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
         .. WithSharers(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
@@ -211,7 +218,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// <summary>The task is ready, and neither it nor an owner is stopping. <c>Run: 0</c> excludes jobs.</summary>
     private bool Serves(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
         && _state.Node(node) is { IsDown: false }
-        && (task.Grant is { Shared.IsEmpty: false } ? WithOwners(_state, task).All(IsStaying) : IsStaying(task));
+        && (IsSharer(task) ? WithOwners(_state, task).All(IsStaying) : IsStaying(task));
 
     private bool IsStaying(ServiceTask task) =>
         task.Suspension is null && !ReservationTable.IsLeaving(task) && !_stopped.Contains(task.Id);

@@ -23,18 +23,20 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
         var group = new GroupNodes(request, table, new Colocation(state, table), new RunNetworks(state, addresses));
         var (fitting, refusals) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());
         foreach (var candidate in table.All)
-            if ((extraFilter(candidate.Node)
-                ?? NodeFilters.All.FirstFailing(group, candidate)?.Detail(group, candidate).Problem) is { } reason)
-                refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
-            else
+        {
+            var reason = extraFilter(candidate.Node)
+                ?? NodeFilters.All.FirstFailing(group, candidate)?.Detail(group, candidate).Problem;
+            if (reason is null)
                 fitting.Add(candidate);
+            else
+                refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
+        }
         refusals.Sort(StringComparer.Ordinal);
-        var best = fitting.OrderBy(candidate => group.RankOf(candidate).Unmet)
+        var best = fitting.OrderBy(candidate => group.RankOf(candidate).Unmet) // violated soft constraints
             .ThenBy(candidate => candidate.Node.Id != preferred)
             .ThenBy(candidate =>
                 request.Strategy == SchedulingStrategy.Random ? StableHash.Of(seed + candidate.Node.Key, 0) : 0)
-            .ThenBy(group.RankOf)
-            .FirstOrDefault();
+            .ThenBy(group.RankOf).FirstOrDefault();
         return new(best?.Node, refusals.ToImmutable());
     }
 

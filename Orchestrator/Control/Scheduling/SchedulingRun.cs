@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// One scheduler pass over the pending tasks, in batches of identical tasks. Each placement is visible to later ones.
-/// A task is identified by its index in <c>tasks</c>. A refused task stays pending, with a reason for the user.
+/// A task is identified by its index (<c>at</c>) in <c>tasks</c>. A refused task stays pending, with a reason for the
+/// user, until one of the returned <see cref="WakeEvents"/> occurs, as with kube-scheduler's queueing hints.
 /// </summary>
 internal sealed class SchedulingRun(
     StateSnapshot state, RunNetworks networks, NodePools pools, DateTimeOffset now, ulong seed)
@@ -38,7 +39,7 @@ internal sealed class SchedulingRun(
 
     public Preemptions Preemptions => _preemptions;
 
-    /// <summary>If set, collects the tasks that fit nowhere, and the caller decides about preemption.</summary>
+    /// <summary>If set, collects the tasks that fit nowhere, and the caller (the queues) decides preemption.</summary>
     public List<BlockedTasks>? Blocked { get; set; }
 
     public bool IsPlaced(int at) => _assigned[at] is not null;
@@ -68,11 +69,13 @@ internal sealed class SchedulingRun(
             return PlaceGroup(tasks, batch);
         var service = batch.Request.Service;
         // Free the retained resources only for replacements that do not wait for a volume.
-        var ready = tasks[batch.From..batch.To].Where(task => task.Restart is not null && Volumes.BlockerOf(task) is null)
+        var ready = tasks[batch.From..batch.To]
+            .Where(task => task.Restart is not null && Volumes.BlockerOf(task) is null)
             .Select(task => task.Id).ToHashSet();
+        // Another service's task is listed here if it shares this service's network or volumes, and must not block it.
         Retained.ReleaseFor(service, task => task.ServiceId == service ? ready.Contains(task.Id) : ready.Count > 0);
         var wakes = PlaceGroup(tasks, batch);
-        // Retained resources become free without the end of a task.
+        // A task that waits for resources must also be retried when retained ones become free, which ends no task.
         return wakes.HasFlag(WakeEvents.TaskEnds) ? wakes | WakeEvents.TaskPlaced | WakeEvents.Volumes : wakes;
     }
 
@@ -83,92 +86,79 @@ internal sealed class SchedulingRun(
         var group = batch.IsWholeService
             ? new GroupNodes(batch.Request, _table, _colocation, networks)
             : GroupFor(batch.Request);
+        var context = new BatchContext(tasks, batch, group, needed);
         if (tasks[batch.From].PinnedNode is not null)
-            return PlaceEachOnItsNode(tasks, batch, group, needed);
+            return PlaceEachOnItsNode(context);
+        // The batch may be a slice of a larger group, whose earlier tasks replace others too.
         for (var at = batch.From - batch.SliceOffset; at < batch.To; at++)
             if (NodeOfReplaced(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
-        if (Volumes.AppliesTo(batch.Request.Service, batch.Request.Spec))
-            return PlaceWithVolumes(tasks, batch, group, needed);
-        var placeNext = PlacementOf(group, batch);
-        for (var next = batch.From; next < batch.To; next++)
-        {
-            if (PassesClusterFilters(group) && placeNext() is { } node)
-            {
-                Assign(tasks, next, node, group, needed);
-                continue;
-            }
-            var reason = RefusalReason.Of(group, _table);
-            RefuseOrPreempt(tasks, [.. Enumerable.Range(next, batch.To - next)], batch.Priority, group, reason.Text);
-            return reason.Wakes;
-        }
+        return Volumes.AppliesTo(batch.Request.Service, batch.Request.Spec)
+            ? PlaceWithVolumes(context)
+            : PlaceWithoutVolumes(context);
+    }
+
+    private WakeEvents PlaceWithoutVolumes(BatchContext context)
+    {
+        var (batch, placeNext) = (context.Batch, PlacementOf(context.Group, context.Batch));
+        for (var at = batch.From; at < batch.To; at++)
+            if (!TryPlaceAnywhere(context, at, placeNext))
+                return RefuseAll(context, [.. Enumerable.Range(at, batch.To - at)]);
         return WakeEvents.None;
     }
 
     /// <summary>Tasks whose volumes tie them to a node go first, so that the others spread around them.</summary>
-    private WakeEvents PlaceWithVolumes(
-        ServiceTask[] tasks, TaskGroup batch, GroupNodes group, IReadOnlySet<ServiceId>? needed)
+    private WakeEvents PlaceWithVolumes(BatchContext context)
     {
-        if (Volumes.HasNewVolume(tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
+        var batch = context.Batch;
+        if (Volumes.HasNewVolume(context.Tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
             return WakeEvents.None;
-        var wakes = WakeEvents.None;
-        var unplaced = new List<int>();
+        var (wakes, untied) = (WakeEvents.None, new List<int>());
         for (var at = batch.From; at < batch.To; at++)
-            if (!DecideByVolumes(tasks, at, batch.Priority, group, needed, ref wakes))
-                unplaced.Add(at);
-        if (unplaced.Count == 0)
-            return wakes;
-        var placeNext = PlacementOf(group, batch);
-        var (bound, refused) = (new List<int>(), new List<int>());
-        foreach (var at in unplaced)
-            if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
-                bound.Add(at); // a task placed in this loop has tied their shared volume to its node
-            else if (refused.Count == 0 && PassesClusterFilters(group) && placeNext() is { } node)
-                Assign(tasks, at, node, group, needed);
-            else
-                refused.Add(at);
-        if (refused.Count > 0)
         {
-            var reason = RefusalReason.Of(group, _table);
-            wakes |= reason.Wakes | WakeEvents.Volumes;
-            RefuseOrPreempt(tasks, [.. refused], batch.Priority, group, reason.Text);
+            wakes |= PlaceNextToData(context, at);
+            if (!IsPlaced(at) && !_refused.ContainsKey(at))
+                untied.Add(at);
         }
-        foreach (var at in bound)
-            DecideByVolumes(tasks, at, batch.Priority, group, needed, ref wakes);
+        return untied.Count == 0 ? wakes : wakes | PlaceUntied(context, untied);
+    }
+
+    private WakeEvents PlaceUntied(BatchContext context, List<int> untied)
+    {
+        var placeNext = PlacementOf(context.Group, context.Batch);
+        var (tied, refused) = (new List<int>(), new List<int>());
+        foreach (var at in untied)
+            if (!Volumes.Locate(context.Tasks[at]).Required.IsEmpty)
+                tied.Add(at); // a task placed in this loop has tied their shared volume to its node
+            else if (refused.Count > 0 || !TryPlaceAnywhere(context, at, placeNext))
+                refused.Add(at);
+        var wakes = refused.Count == 0 ? WakeEvents.None : RefuseAll(context, [.. refused]) | WakeEvents.Volumes;
+        foreach (var at in tied)
+            wakes |= PlaceNextToData(context, at);
         return wakes;
     }
 
-    /// <summary>Places the task on a node that has its volumes. If none accepts it, the task waits for a required node,
-    /// but for a merely preferred node only if that will be free soon.</summary>
-    /// <returns>false if the task may go to any node</returns>
-    private bool DecideByVolumes(
-        ServiceTask[] tasks, int at, Priority priority, GroupNodes group, IReadOnlySet<ServiceId>? needed,
-        ref WakeEvents wakes)
+    /// <summary>Tries the nodes that have the task's volumes. If none accepts it, the task waits for a required node,
+    /// or for a preferred node that will be free soon. Otherwise it is neither placed nor refused.</summary>
+    private WakeEvents PlaceNextToData(BatchContext context, int at)
     {
-        var data = group.Data = Volumes.Locate(tasks[at]);
+        var (task, group, wakes) = (context.Tasks[at], context.Group, WakeEvents.None);
+        var data = group.Data = Volumes.Locate(task); // the node filters read it
         var nodes = data.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
-        if (nodes.Where(node => Accepts(node, tasks[at], group)).MinBy(group.RankOf) is { } best)
-        {
-            _table.Journal.Add(best.Index);
-            group.Place(best);
-            Assign(tasks, at, best, group, needed);
-        }
+        if (nodes.Where(node => Accepts(node, task, group)).MinBy(group.RankOf) is { } best)
+            PlaceOn(context, at, best);
         else if (!data.Required.IsEmpty)
         {
-            var reason = data.Refusal(group, _table);
-            wakes |= reason.Wakes;
-            if (nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only)
-                RefuseOrPreempt(tasks, [at], priority, group, reason.Text, only);
-            else
-                _refused.Add(at, reason.Text);
+            var complete = nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null);
+            wakes = WaitForNode(context, at, complete, data.Refusal(group, _table));
         }
-        else if (nodes.FirstOrDefault(node => IsFreeSoon(node, tasks[at], group)) is { } last)
+        else if (nodes.FirstOrDefault(node => IsFreeSoon(node, task, group)) is { } preferred)
         {
             wakes = WakeEvents.All;
-            _refused.Add(at, RefusalReason.ForPinnedTask(group, last).Text);
+            _refused.Add(at, RefusalReason.ForPinnedTask(group, preferred).Text);
         }
         group.Data = DataLocation.Anywhere;
-        return _assigned[at] is not null || _refused.ContainsKey(at);
+        return wakes;
     }
 
     /// <summary>The node passes all filters, except those waived so that a task can restart next to its data.</summary>
@@ -179,13 +169,14 @@ internal sealed class SchedulingRun(
 
     private static bool IsWaivable(NodeFilter filter) => filter.Name is "ready" or "disk";
 
-    /// <summary>The slot's last node has only missed a heartbeat, or is blocked only by the slot's old task.</summary>
+    /// <summary>The replica's last node has only missed a heartbeat, or is blocked only by its old task.</summary>
     private bool IsFreeSoon(Candidate node, ServiceTask task, GroupNodes group)
     {
         if (Volumes.LastTaskOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
             return false;
         if (node.Node.Status.State == NodeState.Unknown)
             return true;
+        // In a start-first update, the old task stops only after this one runs, so waiting would never end.
         return Volumes.HasPredecessorOn(node.Node.Id, task) && NodeFilters.Fixed.PassAll(group, node)
             && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst;
     }
@@ -200,78 +191,98 @@ internal sealed class SchedulingRun(
         return true;
     }
 
-    /// <summary>Places tasks that are each pinned to one node, and so are rejected independently.</summary>
-    private WakeEvents PlaceEachOnItsNode(
-        ServiceTask[] tasks, TaskGroup batch, GroupNodes group, IReadOnlySet<ServiceId>? needed)
+    /// <summary>Each task is pinned to its own node, as in a global service, so each is refused separately.</summary>
+    private WakeEvents PlaceEachOnItsNode(BatchContext context)
     {
         var wakes = WakeEvents.None;
-        for (var next = batch.From; next < batch.To; next++)
-        {
-            if (Volumes.BlockerOf(tasks[next]) is { } held) // waits for a backup, restore, move or node report
-            {
-                wakes |= WakeEvents.Volumes;
-                _refused.Add(next, held.Refusal(group, _table).Text);
-                continue;
-            }
-            var node = _table.Find(tasks[next].PinnedNode!.Value.Value);
-            if (node is not null && NodeFilters.All.FirstFailing(group, node) is null)
-            {
-                _table.Journal.Add(node.Index);
-                group.Place(node);
-                Assign(tasks, next, node, group, needed);
-                continue;
-            }
-            var reason = RefusalReason.ForPinnedTask(group, node);
-            wakes |= reason.Wakes | WakeEvents.Volumes; // the end of a restore makes its task preemptible
-            // A task whose node was removed preempts nothing.
-            if (node is null)
-                _refused.Add(next, reason.Text);
-            else
-                RefuseOrPreempt(tasks, [next], batch.Priority, group, reason.Text, node);
-        }
+        for (var at = context.Batch.From; at < context.Batch.To; at++)
+            wakes |= PlacePinned(context, at);
         return wakes;
     }
 
-    /// <param name="needed">the services that the group depends on; null if none</param>
-    private void Assign(
-        ServiceTask[] tasks, int at, Candidate node, GroupNodes group, IReadOnlySet<ServiceId>? needed)
+    private WakeEvents PlacePinned(BatchContext context, int at)
     {
+        var (task, group) = (context.Tasks[at], context.Group);
+        if (Volumes.BlockerOf(task) is { } blocker) // waits for a backup, restore, move or node report
+        {
+            _refused.Add(at, blocker.Refusal(group, _table).Text);
+            return WakeEvents.Volumes;
+        }
+        var node = _table.Find(task.PinnedNode!.Value.Value);
+        // Volumes is included because the end of a restore makes the restored task preemptible.
+        if (node is null || NodeFilters.All.FirstFailing(group, node) is not null)
+            return WaitForNode(context, at, node, RefusalReason.ForPinnedTask(group, node)) | WakeEvents.Volumes;
+        PlaceOn(context, at, node);
+        return WakeEvents.None;
+    }
+
+    private bool TryPlaceAnywhere(BatchContext context, int at, Func<Candidate?> placeNext)
+    {
+        if (!PassesClusterFilters(context.Group) || placeNext() is not { } node)
+            return false;
+        Assign(context, at, node);
+        return true;
+    }
+
+    private void PlaceOn(BatchContext context, int at, Candidate node)
+    {
+        _table.Journal.Add(node.Index); // tells the cached node rankings that this node has changed
+        context.Group.Place(node);
+        Assign(context, at, node);
+    }
+
+    private void Assign(BatchContext context, int at, Candidate node)
+    {
+        var (task, group) = (context.Tasks[at], context.Group);
         _assigned[at] = node;
-        Retained.MarkPlaced(tasks[at]);
-        if (group.LastGrant is { } grant)
+        Retained.MarkPlaced(task);
+        if (group.LastGrant is { } grant) // the allocated node resources, such as host ports
             _grants.Add(at, grant);
         if (!group.Request.Networks.IsEmpty)
             _addresses.Add(at, networks.AllocateAddresses(group.Request.Networks));
         if (group.Request.Spec.Template.HasMounts())
-            _volumes.Add(at, Volumes.Bind(tasks[at], node.Node));
-        if (needed is not null)
-            _preemptions.Protect(node, needed);
-        _colocation.Placed.Add(tasks[at], node.Index);
+            _volumes.Add(at, Volumes.Bind(task, node.Node));
+        if (context.Dependencies is { } dependencies)
+            _preemptions.Protect(node, dependencies);
+        _colocation.Placed.Add(task, node.Index);
     }
 
+    /// <summary>These filters reject all nodes or none, so one node is enough to test them.</summary>
     private bool PassesClusterFilters(GroupNodes group) =>
         _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
 
-    /// <summary>Refuses tasks that fit nowhere, and preempts others for them if they may.</summary>
-    /// <param name="only">the node that they must go to; null for any</param>
-    private void RefuseOrPreempt(
-        ServiceTask[] tasks, int[] indexes, Priority priority, GroupNodes group, string reason,
-        Candidate? only = null)
+    private WakeEvents RefuseAll(BatchContext context, int[] indexes) =>
+        RefuseOrPreempt(context, indexes, RefusalReason.Of(context.Group, _table), only: null);
+
+    /// <param name="node">the only node that the task can use; if there is none, the task preempts nothing</param>
+    private WakeEvents WaitForNode(BatchContext context, int at, Candidate? node, RefusalReason reason)
     {
+        if (node is not null)
+            return RefuseOrPreempt(context, [at], reason, node);
+        _refused.Add(at, reason.Text);
+        return reason.Wakes;
+    }
+
+    /// <summary>Refuses the tasks, and preempts others for them if their priority allows it.</summary>
+    /// <param name="only">the node that they must go to; null for any</param>
+    private WakeEvents RefuseOrPreempt(BatchContext context, int[] indexes, RefusalReason reason, Candidate? only)
+    {
+        var (group, priority) = (context.Group, context.Batch.Priority);
         foreach (var at in indexes)
-            _refused.Add(at, reason);
+            _refused.Add(at, reason.Text);
         if ((Blocked is null && !priority.MayEvict) || !PassesClusterFilters(group))
-            return;
+            return reason.Wakes;
         var preemptor = new Preemptor(group, priority, _colocation.NeededBy(group.Request))
         {
             OnlyNode = only, AreQueuesEnabled = Blocked is not null,
         };
-        var blocked = Array.ConvertAll(indexes, at => tasks[at]);
+        var blocked = Array.ConvertAll(indexes, at => context.Tasks[at]);
         if (Blocked is not null)
-            Blocked.Add(new BlockedTasks(preemptor, blocked, indexes, reason));
+            Blocked.Add(new BlockedTasks(preemptor, blocked, indexes, reason.Text));
         else
-            foreach (var (at, text) in indexes.Zip(_preemptions.Preempt(preemptor, blocked, reason)))
+            foreach (var (at, text) in indexes.Zip(_preemptions.Preempt(preemptor, blocked, reason.Text)))
                 _refused[at] = text;
+        return reason.Wakes;
     }
 
     public SchedulingDecision ToDecision(ServiceTask[] tasks)
@@ -324,6 +335,10 @@ internal sealed class SchedulingRun(
             return new RandomPlacement(group, _table, seed + ((ulong)batch.SliceOffset << 32)).PlaceNext;
         return new RankedPlacement(group, pools.For(group), _table).PlaceNext;
     }
+
+    /// <param name="Dependencies">the services that the batch needs on its nodes; null if none</param>
+    private readonly record struct BatchContext(
+        ServiceTask[] Tasks, TaskGroup Batch, GroupNodes Group, IReadOnlySet<ServiceId>? Dependencies);
 }
 
 /// <summary>Identical tasks that fit nowhere now.</summary>

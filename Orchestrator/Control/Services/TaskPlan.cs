@@ -9,8 +9,8 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier ones. A
-/// prepared task has the desired state Ready: its node gets it ready to run, but does not start it. Desired states
-/// above Complete mean "stop". An <see cref="AvailabilityGate"/> checks stops, like a PodDisruptionBudget.
+/// prepared task has the desired state Ready: it is set up, but not started. As in Swarm, states are ordered, and
+/// desired states above Complete mean "stop". An <see cref="AvailabilityGate"/> checks stops against budgets.
 /// </summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
@@ -19,7 +19,6 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     private readonly SortedMapBuilder<ServiceTask> _tasks = context.State.TasksOf(service).ToBuilder();
 
-    /// <summary>The keys of created, changed and deleted tasks.</summary>
     private readonly SortedSet<string> _touched = new(StringComparer.Ordinal);
 
     private readonly HashSet<TaskId> _setAside = [];
@@ -68,7 +67,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     public ServiceTask? Find(TaskId id) => _tasks.GetValueOrDefault(id.Value);
 
-    /// <summary>Hides the task from <see cref="Active"/> without changing it; see <see cref="Failover"/>.</summary>
+    /// <summary>Hides the task from <see cref="Active"/> without changing it, so its slot counts as empty.</summary>
     public void SetAside(ServiceTask task)
     {
         _setAside.Add(task.Id);
@@ -174,7 +173,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Status = new TaskStatus { State = TaskState.Pending, Timestamp = Now, Message = "pending task scheduling" },
             Restart = restart,
         };
-        // Other tasks are only prepared, and RollingUpdate.StartPrepared starts them later.
+        // Otherwise the task is only prepared, and RollingUpdate.StartPrepared starts it later.
         var startsAtOnce = restart is null && WaitReason is null && !IsOrdered && !MustRunAlone(revision);
         Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Prepared(task));
     }
@@ -227,7 +226,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             : restart;
     }
 
-    /// <summary>An exclusive task or a volume's single writer may have to wait for a predecessor to stop.</summary>
+    /// <summary>An at-most-once task or a volume's single writer may have to wait for a predecessor to stop.</summary>
     private bool MustRunAlone(ulong revision) => State.Revision(service, revision)?.Spec is { } spec
         && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.NeedSingleWriter(spec.Template, null));
 

@@ -5,13 +5,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// Keeps a deployment from interrupting a one-shot that an earlier deployment has started. A one-shot is a service that
-/// runs once to completion, like a Kubernetes Job: an unscheduled job, or a migration. Pure.
-/// </summary>
+/// <summary>Keeps a deployment from interrupting a one-shot that an earlier one has started. A one-shot is a service
+/// that runs once to completion, like a Kubernetes Job: an unscheduled job, or a migration. Pure.</summary>
 public static class OneShots
 {
-    /// <summary>The end of a task triggers no reconciliation of the services that wait for it.</summary>
+    /// <summary>Waiting services poll, because the end of another service's task does not reconcile them.</summary>
     public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(500);
 
     public static bool Includes(StateSnapshot state, Service service) =>
@@ -27,19 +25,10 @@ public static class OneShots
         var spec = service.Spec;
         if (ServiceOptions.Schedule.IsSet(spec))
             return false;
-        // A rollback removes the dependency on an unfinished migration, so the dependents' old revisions count too.
-        var countsRevisions = RunsToCompletion(spec);
-        return spec.Labels.ContainsKey(WorkloadLabels.Hook) || Dependents()
+        return spec.Labels.ContainsKey(WorkloadLabels.Hook) || DependentsOf(state, service)
             .SelectMany(dependent => ServiceOptions.DependsOn.Of(dependent))
             .Any(dependency => dependency.Condition == StartCondition.Completed
                 && dependency.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase));
-
-        // Claims are the store's reverse index: these give the IDs of services and revisions that depend on this one.
-        IEnumerable<ServiceSpec> Dependents() => state.Claims
-            .StartingWith(Claim.OnAwaited(service.Namespace, spec.Name))
-            .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
-                ?? (countsRevisions ? state.Revisions.GetValueOrDefault(claim.Value)?.Spec : null))
-            .OfType<ServiceSpec>();
     }
 
     /// <summary>The tasks of the stack's one-shot services that run, or may start at any moment.</summary>
@@ -82,11 +71,12 @@ public static class OneShots
         var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
         var running = tasks.FindAll(task => MayRun(before, task));
         // Fails the transaction if the leader starts one of the idle tasks before the deployment is committed.
-        foreach (var idle in tasks.Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
-            .Except(running))
+        foreach (var idle in tasks.Where(IsUnfinished).Except(running))
             yield return Change.Require(idle);
+        if (running.Count == 0)
+            yield break;
         var migrations = oneShots.Where(item => IsMigration(before, item)).Select(item => item.Id).ToHashSet();
-        foreach (var service in running.Count == 0 ? [] : new StackObjects(after, stack).Services)
+        foreach (var service in new StackObjects(after, stack).Services)
         {
             var old = before.Service(service.Id);
             var awaited = running.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
@@ -105,12 +95,21 @@ public static class OneShots
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
             return changes;
         foreach (var change in Protect(state.In(old.Namespace), after.In(old.Namespace), stack))
-            changes = change.Kind == ChangeKind.Require
-                ? changes.Add(change)
-                : ImmutableArray.CreateRange(changes, entry =>
-                    entry.Key == change.Key && entry.Value is Service ? entry with { Value = change.Value } : entry);
+            changes = change.Kind == ChangeKind.Require ? changes.Add(change) : WithService(changes, change);
         return changes;
     }
+
+    private static ImmutableArray<Change> WithService(ImmutableArray<Change> changes, Change update) =>
+        ImmutableArray.CreateRange(changes, entry =>
+            entry.Key == update.Key && entry.Value is Service ? entry with { Value = update.Value } : entry);
+
+    /// <summary>Looks the dependents up in the store's reverse index (claims). A rollback removes the dependency on an
+    /// unfinished migration, so old revisions count too if the service can complete.</summary>
+    private static IEnumerable<ServiceSpec> DependentsOf(StateSnapshot state, Service service) => state.Claims
+        .StartingWith(Claim.OnAwaited(service.Namespace, service.Spec.Name))
+        .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
+            ?? (RunsToCompletion(service.Spec) ? state.Revisions.GetValueOrDefault(claim.Value)?.Spec : null))
+        .OfType<ServiceSpec>();
 
     private static bool IsUnscheduledJob(ServiceSpec spec) => spec.Mode.IsJob && !ServiceOptions.Schedule.IsSet(spec);
 
@@ -133,6 +132,8 @@ public static class OneShots
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 
     private static bool MayRun(StateSnapshot state, ServiceTask task) =>
-        task is { MayStart: true, Desired: <= TaskState.Complete }
-        && !task.Status.State.IsTerminal() && !NodeFitness.IsLost(state, task);
+        task.MayStart && IsUnfinished(task) && !NodeFitness.IsLost(state, task);
+
+    private static bool IsUnfinished(ServiceTask task) =>
+        task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal();
 }

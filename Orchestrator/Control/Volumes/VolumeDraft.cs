@@ -4,9 +4,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// The volume table plus the uncommitted changes of one decision. Rows are loaded by name on first use. Each row is a
-/// copy: a named volume on one node. Tasks use active copies; a stale copy was replaced. A bound copy is the one that
-/// all tasks use. A generation is a timestamp by which the newest copy is found after a cluster restore.
+/// A unit of work over the volume table: its rows, loaded on first use, plus uncommitted changes. A row is a copy: a
+/// named volume's data on one node. Tasks use active copies, and a stale one was replaced. A bound copy pins all its
+/// tasks to its node, like a local PersistentVolume. Generations are timestamps that order a name's copies.
 /// </summary>
 internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
 {
@@ -44,7 +44,7 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         Hostname = node.Description.Hostname,
     };
 
-    /// <summary>Raises the generation of an additional copy, and of one that becomes or ceases to be stale.</summary>
+    /// <summary>Raises the generation if the active copy may change, so a restored cluster finds the newest.</summary>
     public Volume Put(Volume volume)
     {
         var copies = Load(volume.Name);

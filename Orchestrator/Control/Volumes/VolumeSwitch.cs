@@ -1,15 +1,11 @@
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Replaces a copy (a named volume's data on one node) with a new one that a move or a restore fills. Tasks mount only
-/// active copies; a replaced copy is stale, and keeps its data. A hold locks the copies during the operation. Pure.
-/// </summary>
+/// <summary>Switches tasks from an old copy (a named volume's data on one node) to the one that a move or restore has
+/// filled. The old copy becomes stale: kept, but not mounted. A hold is the operation's lock on a copy. Pure.</summary>
 internal static class VolumeSwitch
 {
-    /// <summary>
-    /// Adds an incomplete copy, under a name that is unused in the node's Docker engine. No task uses or adopts it, and
-    /// <see cref="VolumeHolds.Release"/> deletes it. The caller creates it in the engine.
-    /// </summary>
+    /// <summary>Adds an incomplete copy, under a name that is free in the node's Docker engine, where the caller must
+    /// create it. No task uses or adopts it, and <see cref="VolumeHolds.Release"/> deletes it.</summary>
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
     public static Volume Begin(VolumeDraft draft, string name, Node node, VolumeHold hold)
     {
@@ -23,10 +19,8 @@ internal static class VolumeSwitch
         return draft.Put(isNameFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
     }
 
-    /// <summary>
-    /// Makes the filled copy active in place of others, which become stale, and releases all their holds. It inherits
-    /// their data ID (lineage). Their tasks must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.
-    /// </summary>
+    /// <summary>Activates the filled copy in place of others, whose data ID (lineage) it inherits, and releases all
+    /// their holds. Their tasks must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.</summary>
     /// <param name="replaced">the copies whose slots it takes over; an active copy on its own node is added</param>
     public static Volume Complete(VolumeDraft draft, Volume target, IEnumerable<Volume> replaced)
     {

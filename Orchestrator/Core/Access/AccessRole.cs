@@ -5,7 +5,6 @@ public sealed class AccessRole(params IEnumerable<Permission>[] grants)
 {
     private readonly HashSet<Permission> _grants = [.. grants.SelectMany(grant => grant)];
 
-    /// <summary>Has every permission.</summary>
     public static AccessRole Admin { get; } = new();
 
     /// <summary>The permissions that a caller needs before presenting a credential.</summary>

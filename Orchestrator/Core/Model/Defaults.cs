@@ -35,10 +35,8 @@ public static class Defaults
     /// <summary>Heartbeats a node may miss before it gets no new tasks.</summary>
     public const int HeartbeatsToSuspect = 2;
 
-    /// <summary>
-    /// The grace period for a daemon restart or upgrade. The host closed the session, so it is not lost, and its tasks
-    /// keep running.
-    /// </summary>
+    /// <summary>The grace period for a daemon restart or upgrade. The host closed the session, so it is not lost, and
+    /// its tasks keep running.</summary>
     public static readonly TimeSpan DaemonRestart = TimeSpan.FromSeconds(15);
 
     public static readonly TimeSpan CertificateLifetime = TimeSpan.FromDays(90);

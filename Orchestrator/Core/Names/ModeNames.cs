@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>The user-facing names of service modes.</summary>
 public static class ModeNames
 {
     public const string Replicated = "replicated";

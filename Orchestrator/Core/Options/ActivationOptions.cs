@@ -4,7 +4,7 @@ using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The <see cref="ServiceOptions"/> for scaling to zero. A held request waits in a proxy for a task.</summary>
+/// <summary>Options for scaling to zero. As with Knative's activator, a proxy holds requests for a task.</summary>
 public static class ActivationOptions
 {
     public static readonly ServiceOption<TimeSpan> Idle = new(
@@ -48,7 +48,8 @@ public static class ActivationOptions
     public static bool ScalesToZero(IReadOnlyDictionary<string, string> labels) =>
         AutoscaleOptions.Policy.Read(labels) is { Min: 0 };
 
-    /// <returns>null unless the service may scale to zero, or is interrupted by a planned outage</returns>
+    /// <param name="isInterrupted">a task is being replaced or suspended, so requests wait for it too</param>
+    /// <returns>null if requests for the service are not held</returns>
     public static HoldPolicy? HoldOf(ServiceSpec spec, bool isInterrupted) => isInterrupted || ScalesToZero(spec)
         ? new() { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec), IsInterrupted = isInterrupted }
         : null;

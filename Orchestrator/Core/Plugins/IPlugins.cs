@@ -5,16 +5,12 @@ namespace Orchestrator.Core.Plugins;
 /// <summary>The plugin processes of this daemon.</summary>
 public interface IPlugins
 {
-    /// <summary>
-    /// Yields this node's enabled plugins by name, immediately and after each change. Manager code that has a state
-    /// snapshot uses <c>StateSnapshot.PluginsFor</c> instead.
-    /// </summary>
+    /// <summary>Yields this node's enabled plugins by name, now and after each change. Manager code with a state
+    /// snapshot uses <c>StateSnapshot.PluginsFor</c> instead.</summary>
     IAsyncEnumerable<ImmutableArray<PluginRecord>> WatchAsync(CancellationToken ct);
 
-    /// <summary>
-    /// Calls a process whose settings are at least as new as the record's. Waits for a plugin that is starting, but
-    /// fails at once for one that is missing or waits for its restart. Never retries.
-    /// </summary>
+    /// <summary>Calls a process whose settings are at least as new as the record's. Waits for a starting plugin, but
+    /// fails at once for one that is missing or awaits its restart. Never retries.</summary>
     /// <returns>a response of any status below 500</returns>
     /// <exception cref="PluginUnavailableException">no such response arrived within the limits</exception>
     Task<PluginResponse> CallAsync(PluginRecord plugin, PluginCall request, CancellationToken ct);

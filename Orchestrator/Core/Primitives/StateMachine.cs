@@ -36,7 +36,6 @@ public interface IProposer
 }
 
 /// <summary>The result of a committed command: accepted, or rejected as a whole without effect.</summary>
-/// <param name="Refusal">null when accepted</param>
 public readonly record struct Applied(ulong Index, Refusal? Refusal)
 {
     public bool Accepted => Refusal is null;

@@ -2,10 +2,8 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Scheduling;
 
-/// <summary>
-/// An integer or a version such as <c>6.1.0-25-amd64</c>. Dotted numbers are compared in order, so 5.15 is above 5.4.
-/// A leading <c>v</c> and any text after the last number are ignored. Missing numbers are 0.
-/// </summary>
+/// <summary>An integer or a version such as <c>6.1.0-25-amd64</c>, compared number by number: 5.15 is above 5.4. A
+/// leading <c>v</c> and any text after the last dotted number are ignored. Missing numbers are 0.</summary>
 internal readonly struct VersionNumber : IComparable<VersionNumber>
 {
     private readonly ImmutableArray<long> _parts;

@@ -13,10 +13,8 @@ public static class GroupPaths
     /// <summary>GET: → <see cref="RaftGroup"/>.</summary>
     public const string Group = "/swarmnet/v1/raft/group";
 
-    /// <summary>
-    /// POST: <see cref="RaftJoinRequest"/> → <see cref="RaftGroup"/>. Adds a new member, or updates the address of an
-    /// existing one. Idempotent.
-    /// </summary>
+    /// <summary>POST: <see cref="RaftJoinRequest"/> → <see cref="RaftGroup"/>. Adds a member, or updates its address.
+    /// Idempotent.</summary>
     public const string Join = "/swarmnet/v1/raft/join";
 
     /// <summary>GET, on any manager: → <see cref="GroupEndpoints.ProcessToken"/>.</summary>

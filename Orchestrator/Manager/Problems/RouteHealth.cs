@@ -51,6 +51,7 @@ internal sealed class RouteHealth
 
     private string SetPort => $"set the port with swarmnet service update --domain-port PORT {Name}";
 
+    /// <summary>The target ports: the route's own, else those of the ready tasks, else the spec's.</summary>
     public int[] PortsOf(HttpRoute route)
     {
         if (route.RedirectTo.Length > 0)
@@ -70,6 +71,7 @@ internal sealed class RouteHealth
         return route.Port > 0 ? _ready.Length : _ports.Length;
     }
 
+    /// <summary>The first problem on a request's way: routing, maintenance page, login, tasks, then port.</summary>
     public RouteProblem? OfBackend(HttpRoute route)
     {
         if (route.RedirectTo.Length > 0)
@@ -84,7 +86,7 @@ internal sealed class RouteHealth
         if (AuthServers.Problem(_state, _service) is { } problem)
             return new(RouteDto.AuthenticationUnavailable, "requests that need a login get 503", problem);
         if (_state.IsIdle(_service))
-            return null;
+            return null; // scaled to zero, so it needs no ready task
         if (ReadyTasksOf(route) == 0)
             return OfNoReadyTask(route);
         var isDetected = route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec);
@@ -173,17 +175,19 @@ internal sealed class RouteHealth
             route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPort)
         : null;
 
+    /// <summary>A list of the maximum length may be truncated, and so proves nothing.</summary>
     private bool ListensElsewhere(ServiceTask task, HttpRoute route) =>
         task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
         && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(_state, task));
 
-    /// <summary>Detects a program that listens on a different port than its image exposes.</summary>
-    private RouteProblem? OfExposedPort() => _ready.Select(task => task.Status.Detected).All(detected =>
-        detected is { Exposed: > 0, Listening.IsEmpty: false } && !detected.Listening.Contains(detected.Exposed))
-        && _ready[0].Status.Detected is { } first
-            ? new(RouteDto.WrongPort, $"the image exposes port {first.Exposed}, but the tasks listen on "
-                + string.Join(", ", first.Listening), SetPort)
-            : null;
+    private RouteProblem? OfExposedPort() => _ready.All(IgnoresExposedPort) && _ready[0].Status.Detected is { } first
+        ? new(RouteDto.WrongPort, $"the image exposes port {first.Exposed}, but the tasks listen on "
+            + string.Join(", ", first.Listening), SetPort)
+        : null;
+
+    private static bool IgnoresExposedPort(ServiceTask task) =>
+        task.Status.Detected is { Exposed: > 0, Listening.IsEmpty: false } ports
+        && !ports.Listening.Contains(ports.Exposed);
 
     private static string? Text(DateTimeOffset? time) => time?.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
 }

@@ -61,26 +61,29 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             ?? SlowCrashLoopOf(service);
         // A slot is one replica. A job has none to keep ready, so only its crash loops are reported.
         var slots = service.Spec.Mode.IsJob ? [] : desired.GroupBy(task => task.SlotKey).ToList();
-        var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
         var ready = slots.Count(slot => slot.Any(IsReady));
-        var stuck = slots.Where(slot => !slot.Any(IsReady)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
-        var lacksTasks = slots.Count < expected && now - service.Meta.UpdatedAt >= StartLimit
-            && !state.TasksOf(service.Id).Values.Any(VolumeHolds.EvictedByHold);
-        var isDegraded = ready < expected && (stuck is not null || lacksTasks);
-        if (crashLoop is null && !isDegraded)
+        var finding = crashLoop is null
+            ? OfMissingReplicas(service, slots, ready)
+            : new Finding(Severity.Warn, Check, $"service {NameOf(service)} is in a crash loop",
+                SanitizedText.Of(crashLoop), DebugHint(service));
+        if (finding is null)
             return null;
-
-        var finding = crashLoop is not null
-            ? new Finding(Severity.Warn, Check, $"service {NameOf(service)} is in a crash loop",
-                SanitizedText.Of(crashLoop), DebugHint(service))
-            : OfMissingReplicas(service, ready, expected, stuck);
         return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = ready == 0 };
     }
 
-    private Finding OfMissingReplicas(Service service, int ready, int expected, ServiceTask? stuck) => new(
-        Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
-        SanitizedText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
-        stuck is null ? Explain(service) : RemedyOf(service, stuck));
+    /// <returns>null unless an unready replica is stuck, or has had no task for too long</returns>
+    private Finding? OfMissingReplicas(Service service, List<IGrouping<TaskSlot, ServiceTask>> slots, int ready)
+    {
+        var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
+        var stuck = slots.Where(slot => !slot.Any(IsReady)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
+        var lacksTasks = slots.Count < expected && now - service.Meta.UpdatedAt >= StartLimit
+            && !state.TasksOf(service.Id).Values.Any(VolumeHolds.EvictedByHold);
+        if (ready >= expected || (stuck is null && !lacksTasks))
+            return null;
+        return new(Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
+            SanitizedText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
+            stuck is null ? Explain(service) : RemedyOf(service, stuck));
+    }
 
     private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsLost(state, task);
 
@@ -93,14 +96,17 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
                 && (GatewayOptions.Domains.IsSet(server.Spec) || !server.IngressPorts.IsEmpty);
         if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
-        // A volume operation excuses the waits below, but not the failures above.
-        if (WaitsForVolumeOperation(task))
-            return false;
+        // A volume operation excuses a slow start, but not the failures above.
+        return !WaitsForVolumeOperation(task) && FailsToStart(task);
+    }
+
+    private bool FailsToStart(ServiceTask task)
+    {
         if (state.IsUnplaced(task) && task.Status.Error.Length > 0)
-            return true;
+            return true; // the scheduler has found no node
         if (task.Restart is { } restart && state.Task(restart.Replaces) is { Status.State: TaskState.Complete })
             return true; // the program exits with code 0, and is restarted
-        var isResuming = task.Status is { IsRestarting: true, Suspension: not null };
+        var isResuming = task.Status is { IsRestarting: true, Suspension: not null }; // after a volume operation
         if (task.Status.State == TaskState.Running && !isResuming)
             return true; // it has started, but does not serve
         var age = now - (isResuming ? task.Meta.UpdatedAt : task.Meta.CreatedAt);

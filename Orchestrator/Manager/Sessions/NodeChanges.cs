@@ -11,7 +11,6 @@ internal static class NodeChanges
 {
     public const string HeartbeatFailure = "heartbeat failure";
 
-    /// <summary>The node has a session.</summary>
     /// <param name="address">IP address that the manager sees</param>
     public static Node? Connected(
         Node node, NodeDescription description, string address, DateTimeOffset now, StateSnapshot state)

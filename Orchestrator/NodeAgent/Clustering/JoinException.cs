@@ -21,7 +21,6 @@ public enum JoinFailure
     /// <summary>The connection failed or timed out.</summary>
     Unreachable,
 
-    /// <summary>The server at the address is not a manager.</summary>
     NotAManager,
 
     /// <summary>The clocks of the two hosts differ too much.</summary>

@@ -2,10 +2,8 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>
-/// Saves the node's view of the cluster's networks, for a host that boots while no manager is reachable. It is written
-/// periodically and may be stale. It holds the gateway's private keys, so autolock encrypts it.
-/// </summary>
+/// <summary>Saves the node's routing state (view), for a host that boots while no manager is reachable. It is written
+/// periodically and may be stale. It holds the gateway's private keys, so autolock encrypts it.</summary>
 internal sealed class ViewFile(NodeNetworkSettings settings)
 {
     private readonly string _path = Path.Combine(settings.Directory, "view");

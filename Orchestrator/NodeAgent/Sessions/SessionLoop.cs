@@ -83,6 +83,7 @@ internal sealed partial class SessionLoop : IDisposable
         _agent.Options.NodeRemoved();
     }
 
+    /// <returns>true if the managers have removed this node; false to reconnect</returns>
     private async Task<bool> TryRunSessionAsync(CancellationToken ct)
     {
         if (_context.Roster.Current is not { } manager)
@@ -146,21 +147,21 @@ internal sealed partial class SessionLoop : IDisposable
         var watching = WatchAsync(session, manager, lifetime);
         try
         {
-            var end = new CallWatchdog(_agent.Clock);
-            await end.RunAsync(
+            var watchdog = new CallWatchdog(_agent.Clock);
+            await watchdog.RunAsync(
                 async token =>
                 {
                     var interval = manager == _agent.Options.LocalManager ? LocalPingInterval : ping;
                     using var connection =
                         new ManagerConnection(manager, _connector, interval, _context.Roster.ConnectTimeout);
-                    await session.RunAsync(connection, end, token);
+                    await session.RunAsync(connection, watchdog, token);
                 },
                 lifetime.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException
             && lifetime.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            var leader = await watching;
+            var leader = await watching; // the leader watch has ended the session
             throw new SessionException($"the manager at {leader} is now the leader") { Leader = leader };
         }
         finally

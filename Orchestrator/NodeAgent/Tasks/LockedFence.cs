@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Stops exclusive tasks (never two per slot) when the node's lease expires, as <see cref="Fence"/> does, on a
-/// manager that awaits its autolock key and so has no agent.</summary>
+/// <summary>Self-fencing on a manager that awaits its autolock key, and so has no agent to run <see cref="Fence"/>:
+/// when the node's lease expires, stops its exclusive tasks, of which two must never run for one replica.</summary>
 /// <param name="directory">the agent's data directory</param>
 internal sealed partial class LockedFence(string directory, Func<HostUptime> uptime, TimeProvider time, ILogger log)
 {
@@ -47,7 +47,8 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         }
     }
 
-    /// <summary>The order of sidecars is unknown here, so they stop together, after the main container.</summary>
+    /// <summary>Stops the main container (0), the sidecars together as their order is unknown (1), then the pause
+    /// container (2), all within one grace period.</summary>
     private async Task StopAsync(
         IContainerRuntime runtime, IGrouping<TaskId, ContainerObservation> task, TimeSpan grace, CancellationToken ct)
     {

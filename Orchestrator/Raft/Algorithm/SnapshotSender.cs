@@ -14,11 +14,8 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
             : cursor with { Age = 0, Awaits = SnapshotAwaits.Nothing };
     }
 
-    /// <summary>
-    /// Requests a read of the next chunk. A started transfer finishes with its snapshot, if that is still readable,
-    /// even when a newer one exists: otherwise a slow peer would restart forever. If no chunk has arrived yet, the
-    /// transfer switches to the latest snapshot.
-    /// </summary>
+    /// <summary>A started transfer finishes with its snapshot, if still readable, even when a newer one exists: a slow
+    /// peer would otherwise restart forever. Until a chunk has arrived, it switches to the latest snapshot.</summary>
     public void RequestNextChunk(ReplicationProgress progress)
     {
         if (progress.Cursor is not { } cursor || cursor is { Offset: 0, Awaits: SnapshotAwaits.Nothing })

@@ -44,10 +44,8 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
         }
     }
 
-    /// <summary>
-    /// Records a peer's announced address, which is tried alongside the one in the membership: a lagging member may
-    /// learn the leader's address from the log late or never. Also ends any reconnect backoff.
-    /// </summary>
+    /// <summary>Records a peer's announced address, and ends any reconnect backoff. It is tried alongside the one in
+    /// the membership, because a lagging member may learn the leader's address from the log late or never.</summary>
     /// <param name="address">ignored unless it is <c>ip:port</c></param>
     public void AddAddress(MemberId member, string address)
     {

@@ -9,10 +9,8 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>
-/// Moves services from Docker Swarm (<c>import.Old</c>) to swarmnet, finishing each step for all services before the
-/// next. A claim is this command's lock on a Swarm service, stored in a label. Binding pins data to its node.
-/// </summary>
+/// <summary>Moves services from Docker Swarm (<c>import.Old</c>) to swarmnet, each step for all of them. A claim is
+/// this command's lock on a Swarm service, stored in a label. Binding pins data to its node.</summary>
 internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
 {
     private Invocation Run => import.Run;
@@ -57,15 +55,13 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             var old = await import.Old.ReadTasksAsync(token);
             return plan.LingeringTasks(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
         }, ct);
-        // Resumes the nodes that a rollback paused. It does so only for per-slot data; other stacks may need theirs.
+        // Resumes the nodes that a rollback paused, but only for per-replica data: other stacks may need theirs paused.
         if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
             await import.Old.PauseOnlyAsync([], ct);
     }
 
-    /// <summary>
-    /// Checks the claim before and after creating the service. A rollback takes the claim before it lists swarmnet's
-    /// services, so either it finds the new service, or the second check fails.
-    /// </summary>
+    /// <summary>Checks the claim before and after the creation. A rollback takes the claim before it lists swarmnet's
+    /// services, so either it finds the new service, or the second check fails.</summary>
     private async Task CreateAsync(ServiceMove move, string? credentials, CancellationToken ct)
     {
         import.Log($"Creating service {move.Old.Name}");
@@ -112,14 +108,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         var running = plan.Services.Where(move => move.Record.Running > 0).Select(move => move.Old).ToList();
         // A global service that gets no task counts as converged, but these ran in Swarm.
         if (running.FindAll(service => service.IsGlobal) is [_, ..] global)
-            await import.WaitAsync("the tasks of global services", async token =>
-            {
-                var missing = new List<string>();
-                foreach (var service in global)
-                    if (await Run.Api.ListTasksAsync([new("service", service.Name)], token) is [])
-                        missing.Add($"{service.Name} has no task: see swarmnet explain service {service.Name}");
-                return missing;
-            }, ct);
+            await WaitForTasksAsync(global, ct);
         foreach (var stack in running.GroupBy(service => StackNames.Of(service.Spec.Labels)))
             if (stack.Key is { } name)
                 await new StackWatcher(Run, name, StackNames.Filter(name)).WatchAsync(
@@ -131,16 +120,28 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
                         .WatchAsync(service.Name, isRollback: false, import.Timeout, ct);
         ct.ThrowIfCancellationRequested();
         // Engines sometimes keep a port of the routing mesh after its service has stopped.
-        var publishing = running.FindAll(service => service.Spec.EndpointSpec?.Ports is [_, ..]);
-        if (publishing.Count > 0)
-            await import.WaitAsync("the published ports", async token =>
-            {
-                var closed = new List<string>();
-                foreach (var service in publishing)
-                    closed.AddRange(((await Run.Api.ExplainServiceAsync(service.Name, token)).Closed ?? [])
-                        .Select(port => $"{service.Name} is not published on {port.Name}: {port.Why}"));
-                return closed.Count == 0 ? closed : closed.Prepend(
-                    "If dockerd still holds a port of a stopped Swarm service, restart Docker on that node.");
-            }, ct);
+        if (running.FindAll(service => service.Spec.EndpointSpec?.Ports is [_, ..]) is [_, ..] publishing)
+            await WaitForPortsAsync(publishing, ct);
     }
+
+    private Task WaitForTasksAsync(List<OldService> services, CancellationToken ct) =>
+        import.WaitAsync("the tasks of global services", async token =>
+        {
+            var missing = new List<string>();
+            foreach (var service in services)
+                if (await Run.Api.ListTasksAsync([new("service", service.Name)], token) is [])
+                    missing.Add($"{service.Name} has no task: see swarmnet explain service {service.Name}");
+            return missing;
+        }, ct);
+
+    private Task WaitForPortsAsync(List<OldService> services, CancellationToken ct) =>
+        import.WaitAsync("the published ports", async token =>
+        {
+            var closed = new List<string>();
+            foreach (var service in services)
+                closed.AddRange(((await Run.Api.ExplainServiceAsync(service.Name, token)).Closed ?? [])
+                    .Select(port => $"{service.Name} is not published on {port.Name}: {port.Why}"));
+            return closed.Count == 0 ? closed : closed.Prepend(
+                "If dockerd still holds a port of a stopped Swarm service, restart Docker on that node.");
+        }, ct);
 }

@@ -48,7 +48,7 @@ internal sealed class ManifestStack
     {
         var (targets, namespaces, deployment) = await Submissions.WithFreshPlanAsync(async () =>
         {
-            var basis = await _run.Api.GetDeploymentBasisAsync(ct);
+            var basis = await _run.Api.GetDeploymentBasisAsync(ct); // a Raft index, to detect concurrent deployments
             var (known, steps) = await ReadAsync(ct);
             var attempt = new StackDeployment(steps, _run.Out) { Basis = basis };
             await attempt.ValidateAsync(isPreview: false, ct);

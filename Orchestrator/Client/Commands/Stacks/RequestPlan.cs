@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Has a manager validate and order a deployment's writes: as a dry run, or to store (submit) them.</summary>
+/// <summary>Sends a deployment's API writes to a manager as one batch, for a dry run or to submit them.</summary>
 internal static class RequestPlan
 {
     /// <summary>Above the manager's own limit, which allows for slow admission plugins.</summary>

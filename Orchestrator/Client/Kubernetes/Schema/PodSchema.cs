@@ -2,7 +2,8 @@ using static Orchestrator.Client.Kubernetes.Schema.FieldRule;
 
 namespace Orchestrator.Client.Kubernetes.Schema;
 
-/// <summary>The fields of a pod and its containers.</summary>
+/// <summary>How pod fields are imported: <c>Use(names, type, note)</c> translates them, <c>Info</c> ignores them, and
+/// <c>Warn</c> and <c>Refuse</c> report them. In a type, <c>!</c> means required, and <c>[T]</c> a list.</summary>
 internal static class PodSchema
 {
     private const string NoApi = "there is no Kubernetes API for pods to call";

@@ -2,10 +2,8 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
-/// <summary>
-/// Backtests a linear trend and daily and weekly seasonal patterns on the last week, and forecasts with the best one.
-/// An origin is the last time step that a prediction may read. Medians keep one-off spikes out of the models.
-/// </summary>
+/// <summary>Backtests a linear trend and daily and weekly patterns on the last week, and forecasts with the best. An
+/// origin is the last time step that a prediction may read. Medians keep one-off spikes out of the models.</summary>
 public static class Forecaster
 {
     public static readonly TimeSpan Step = TimeSpan.FromMinutes(5);
@@ -35,9 +33,8 @@ public static class Forecaster
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(history.Step, Step);
         lead = TimeSpan.FromTicks(Math.Clamp(lead.Ticks, 0, MaxLead.Ticks));
-        var values = new float[history.Values.Length];
-        for (var step = 0; step < values.Length; step++)
-            values[step] = history.Values[step] is >= 0 and <= float.MaxValue ? history.Values[step] : float.NaN;
+        float[] values = [.. history.Values.Select(value => value is >= 0 and <= float.MaxValue ? value : float.NaN)];
+        // Steps to predict: the current, incomplete one, those of the lead time, and one for its remainder.
         var horizon = (int)(lead.Ticks / Step.Ticks) + 2;
         var next = new UsageSeries(history.Start + (Step * (values.Length - 1)), Step, []);
         var test = new BackTest(values, horizon);
@@ -53,13 +50,9 @@ public static class Forecaster
             .Select(candidate => (Candidate: candidate, Error: test.ErrorOf(candidate.Predict)))
             .MinBy(tested => tested.Error);
         var last = values.Length - 1;
-        return new(best.Candidate.Model, best.Error, naiveError, lead, next with
-        {
-            Values =
-            [
-                values[last], .. Enumerable.Range(last + 1, ahead).Select(step => best.Candidate.Predict(last, step)),
-            ],
-        });
+        var predicted = Enumerable.Range(last + 1, ahead).Select(step => best.Candidate.Predict(last, step));
+        return new(
+            best.Candidate.Model, best.Error, naiveError, lead, next with { Values = [values[last], .. predicted] });
     }
 
     private static IEnumerable<Candidate> Candidates(float[] values, float mean, int firstOrigin, int ahead)
@@ -82,16 +75,18 @@ public static class Forecaster
                 pattern[step] = at(step);
             var levels = Levels(values, pattern, firstOrigin, damping);
             foreach (var persistence in Persistences)
-            {
-                yield return new(model, (origin, target) =>
-                {
-                    var deviation = values[origin] - (levels[origin] * pattern[origin]);
-                    var persisting = float.IsNaN(deviation) ? 0 : persistence * deviation;
-                    return Math.Max(0, (levels[origin] * pattern[target]) + persisting);
-                });
-            }
+                yield return new(model, Seasonal(values, pattern, levels, persistence));
         }
     }
+
+    /// <summary>The pattern scaled to the current level, plus a fraction of the latest residual.</summary>
+    private static Predictor Seasonal(float[] values, float[] pattern, float[] levels, float persistence) =>
+        (origin, target) =>
+        {
+            var residual = values[origin] - (levels[origin] * pattern[origin]);
+            var persisting = float.IsNaN(residual) ? 0 : persistence * residual;
+            return Math.Max(0, (levels[origin] * pattern[target]) + persisting);
+        };
 
     private static float Trend(float[] values, int origin, int target)
     {
@@ -137,7 +132,7 @@ public static class Forecaster
 
     private static float At(float[] values, int step) => step < 0 ? float.NaN : values[step];
 
-    /// <summary>Ignores NaN, and reorders the values.</summary>
+    /// <summary>Ignores NaN, and sorts the values in place by insertion.</summary>
     private static float LowerMedian(Span<float> values, int atLeast)
     {
         var count = 0;
@@ -176,7 +171,8 @@ public static class Forecaster
 
         public int Steps => _origins.Count;
 
-        /// <summary>A missing prediction counts as the last value, so all models face the same steps.</summary>
+        /// <summary>The mean absolute error, weighted by recency. A missing prediction counts as the last value, so all
+        /// models face the same steps.</summary>
         public double ErrorOf(Predictor predict)
         {
             double errors = 0, weights = 0;

@@ -4,10 +4,8 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>
-/// Finds the nodes that match the (anti-)affinities of a group of identical tasks, including the placements of this
-/// scheduling run. Nodes are indexes into the table. Results are cached, mostly by the affinity's text.
-/// </summary>
+/// <summary>Like Kubernetes' pod (anti-)affinity: finds the nodes with a matching service, task or image, including the
+/// placements of this scheduler pass. A group is a set of identical tasks. Nodes are indexes into the table.</summary>
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
 {
@@ -66,6 +64,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
                     term.AddAll(NodesOf(service, affinity.IsNegative));
                 break;
         }
+        // Standalone containers (docker run) count only for the default namespace, which is stored as "".
         if (!state.Standalones.IsEmpty && request.Spec.Namespace.Length == 0)
             term.AddAll(state.Standalones.Values.Where(container => Matches(affinity, container))
                 .Select(container => table.Find(container.NodeId.Value)?.Index).OfType<int>());
@@ -129,6 +128,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return services;
     }
 
+    /// <summary>A literal value is looked up by name or label. Only other expressions scan all services.</summary>
     private ImmutableArray<ServiceId> FindServices(Affinity affinity, SchedulingRequest request)
     {
         if (affinity is { Key: AffinityKey.Service, LiteralValue: { } name })
@@ -154,6 +154,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return services;
     }
 
+    /// <summary>The value <c>self</c> stands for the service or stack of the tasks that are being placed.</summary>
     private static bool Matches(Affinity affinity, ServiceId id, ServiceSpec spec, SchedulingRequest request) =>
         affinity.Key switch
         {
@@ -176,6 +177,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             ({ } container, { } service) => [container, service],
         };
 
+    /// <summary>Scans the stored tasks once. Each call adds the placements after the <c>Seen</c> first ones.</summary>
     private HashSet<int> NodesByTask(Affinity affinity)
     {
         if (!_nodesByTask.TryGetValue(affinity.Text, out var found))

@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>How many managers a cluster may have.</summary>
 public static class ManagerCount
 {
     /// <summary>Every manager writes every log entry, and every membership change lists all managers.</summary>

@@ -2,10 +2,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Backward compatibility: derives structured fields from the status messages of version 0.4 and earlier. No other
-/// code parses messages. These texts are also written until all managers are upgraded, so they must not change.
-/// </summary>
+/// <summary>Derives structured fields from legacy status messages, as released up to version 0.4. No other code parses
+/// messages. These texts are also written until all managers are upgraded, so they must not change.</summary>
 public static class ReleasedTexts
 {
     public const string MemoryEvictionPrefix = "evicted under memory pressure";

@@ -3,10 +3,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// One copy of a named local volume: its data on one node. Most names have one. Global services, replicas that share a
-/// name, <c>volume reset</c> and failovers leave several, with a row each. A copy is current, or stale once replaced.
-/// </summary>
+/// <summary>One copy of a named local volume: its data on one node. Most names have one; global services, replicas that
+/// share a name, <c>volume reset</c> and failovers leave several. A copy is current, or stale once replaced.</summary>
 [MessagePackObject]
 public sealed record Volume : IStoreObject, INamespaced
 {
@@ -59,16 +57,12 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
     [Key(16)] public long StoredGeneration { get; init; }
 
-    /// <summary>
-    /// The row has no data. It records that the volume was removed at <see cref="Generation"/>, because the node may
-    /// still have copies that a cluster state restored from a backup does not list.
-    /// </summary>
+    /// <summary>The row has no data, and records the volume's removal at <see cref="Generation"/>: the node may still
+    /// have copies that a cluster state restored from a backup does not list.</summary>
     [Key(17)] public bool IsTombstone { get; init; }
 
-    /// <summary>
-    /// Orders the copies of a name: when this one last became current or stale, in Unix milliseconds, raised above the
-    /// others' values. A counter would repeat its values after a cluster restore.
-    /// </summary>
+    /// <summary>Orders the copies of a name: when this one last became current or stale, in Unix milliseconds, raised
+    /// above the others' values. A counter would repeat after a cluster restore.</summary>
     public long Generation =>
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
 
@@ -82,7 +76,6 @@ public sealed record Volume : IStoreObject, INamespaced
 
     public string Namespace => EngineNames.NamespaceOf(Name);
 
-    /// <summary>The name that users see.</summary>
     public string DisplayName => EngineNames.DisplayName(Name);
 
     /// <summary>Tasks may use it.</summary>

@@ -60,12 +60,10 @@ internal static class ClusterMapper
             LogEntriesForSlowFollowers =
                 OrKeep(dto.Raft?.LogEntriesForSlowFollowers, current.LogEntriesForSlowFollowers),
         };
-        return (HeartbeatTimeouts.ProblemOf(read) ?? Rescheduling.ProblemOf(read) ?? MemoryPressure.ProblemOf(read)
-            ?? UsagePlacement.Validate(read, current)
-            ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label)))
-            is { } problem
-            ? throw ApiException.Bad(problem)
-            : PrometheusSettings.Read(read, current);
+        var problem = HeartbeatTimeouts.ProblemOf(read) ?? Rescheduling.ProblemOf(read)
+            ?? MemoryPressure.ProblemOf(read) ?? UsagePlacement.Validate(read, current)
+            ?? ServiceOptions.VolumeFailover.Validate(labels.GetValueOrDefault(ServiceOptions.VolumeFailover.Label));
+        return problem is null ? PrometheusSettings.Read(read, current) : throw ApiException.Bad(problem);
     }
 
     private static SwarmSpecDto Write(ClusterSpec spec) => new()

@@ -6,9 +6,9 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>
-/// Finds an order in which all API writes of a deployment are accepted, by a dry run on a private copy of the cluster
-/// state. Changes run before removals (pruning), unless a change is refused without a removal. Writes are identified
-/// by their index.
+/// Finds an order in which all API writes of a deployment are accepted, by a dry run on a private (scratch) copy of the
+/// cluster state. Creations and updates ("changes") run before removals (<c>--prune</c>), unless a change is refused
+/// without a removal. Writes are identified by their index.
 /// </summary>
 internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<DeploymentWrite> writes)
 {
@@ -29,6 +29,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     {
         var removals = InPhase(DeploymentPhases.Prune);
         var blocked = await TryAllAsync(InPhase(DeploymentPhases.Change), ct);
+        // Freeing a route is tried first, because it keeps the pruned service running until the end.
         while (blocked.Count > 0 && ReleasesRoutes && ReleaseRoutes(blocked, removals))
             blocked = await TryAllAsync(blocked, ct);
         if (blocked.Count > 0 && (removals.Count == 0 || !await UnblockAsync(blocked, removals, ct)))

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>The engines that one request addresses.</summary>
+/// <summary>The Docker engines that one API request addresses: this host's, or those of the cluster.</summary>
 /// <param name="Manager">null when the request addresses only this host</param>
 /// <param name="Engines">ordered by host name</param>
 internal sealed record EngineView(
@@ -42,10 +42,8 @@ internal sealed record EngineView(
         ],
     };
 
-    /// <summary>
-    /// Calls all engines concurrently. The timeout applies to a ping, not to the call that follows it, so that a busy
-    /// node is not mistaken for a lost one.
-    /// </summary>
+    /// <summary>Calls all engines concurrently. The timeout applies only to a preceding ping, so that a busy node is
+    /// not mistaken for a lost one.</summary>
     /// <exception cref="ApiException">an engine rejects the request</exception>
     public async Task<EngineResults<T>> CallAllAsync<T>(
         Func<NodeEngine, Task<T>> call, TimeSpan timeout, CancellationToken ct)
@@ -79,10 +77,8 @@ internal sealed record EngineView(
         return results;
     }
 
-    /// <summary>
-    /// Finds the engines that have an object. Before reporting that none has it, retries slow nodes with a longer
-    /// timeout, because clients create objects that they do not find.
-    /// </summary>
+    /// <summary>Finds the engines that have an object. If none does, retries slow nodes with a longer timeout, because
+    /// clients create objects that they do not find.</summary>
     public async Task<EngineResults<T>> SearchAsync<T>(Func<NodeEngine, Task<T?>> find, CancellationToken ct)
         where T : class
     {
@@ -111,8 +107,9 @@ internal sealed record EngineResults<T>(
     }
 
     /// <param name="message">Docker's error text, which clients match</param>
-    public ApiException NotFound(string message) => ApiException.Missing(
-        Unreachable.IsEmpty ? message : $"{message} ({string.Join("; ", Unreachable.Select(missing => missing.Error))})");
+    public ApiException NotFound(string message) => ApiException.Missing(Unreachable.IsEmpty
+        ? message
+        : $"{message} ({string.Join("; ", Unreachable.Select(missing => missing.Error))})");
 
     /// <param name="kind">in the singular</param>
     public void RequireUnique(string kind, string name)

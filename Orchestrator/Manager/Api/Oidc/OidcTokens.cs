@@ -34,7 +34,7 @@ internal static class OidcTokens
         // For an unknown key, the library reports a claim error instead of the signature error, so verify that first.
         if (!result.IsValid && !(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
         {
-            keys = (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys;
+            keys = (await cache.GetAsync(needsNewKeys: true).WaitAsync(ct)).SigningKeys; // they may have been rotated
             if (!(await VerifyAsync(provider, token, keys, checksClaims: false)).IsValid)
                 return null;
             result = await VerifyAsync(provider, token, keys, checksClaims: true);
@@ -59,6 +59,7 @@ internal static class OidcTokens
         if (Select(manager.Store.Current, token) is not { } provider
             || await ValidateAsync(provider, token, manager.Time, ct) is not { } claims)
             return null;
+        // Repeated while the request runs: access ends when the token expires, or the provider is removed or replaced.
         return (state, now) => now - ClockSkew < claims.ExpiresAt
             && state.All(StoredKinds.IdentityProviders).GetValueOrDefault(provider.Name) is { } current
             && current.UniqueName == provider.UniqueName && current.CaCertificate == provider.CaCertificate

@@ -32,16 +32,7 @@ internal static class QuotaAdmission
         {
             var old = state.Service(next.Id);
             var growth = QuotaUsage.Of(state, next) - (old is null ? default : QuotaUsage.Of(state, old));
-            var baseline = growth.Tasks > 0 ? null : old?.Spec;
-            if (stored.Quota.NanoCpus is not null)
-                RequireLimit(ns, next.Spec, baseline, QuotaUsage.CpuLimit, "CPU", "--limit-cpu", "cpus");
-            if (stored.Quota.MemoryBytes is not null)
-                RequireLimit(ns, next.Spec, baseline, QuotaUsage.MemoryLimit, "memory", "--limit-memory", "memory");
-            if (AllowsOverlap(next.Spec) && (old is null || !AllowsOverlap(old.Spec) || growth.Tasks > 0))
-                throw ApiException.Forbidden(
-                    $"namespace {ns} has a quota, so the runs of {next.Spec.Name} must not overlap: set "
-                    + $"--concurrency, or the label {ServiceOptions.ScheduleOverlap.Label}, to forbid or replace",
-                    ErrorCodes.QuotaExceeded);
+            RequireBoundedUsage(stored, ns, next.Spec, baseline: growth.Tasks > 0 ? null : old?.Spec);
             added += growth;
         }
         RequireWithin(stored, QuotaUsage.Of(state, ns), added);
@@ -49,19 +40,34 @@ internal static class QuotaAdmission
         return changes.Add(Change.Update(stored));
     }
 
-    /// <param name="baseline">the old spec, whose missing limits are tolerated; null if new or scaled up</param>
+    /// <summary>A quota can count only services that have limits, and whose job runs do not overlap.</summary>
+    /// <param name="baseline">the old spec, whose violations are tolerated; null if new or scaled up</param>
+    private static void RequireBoundedUsage(ClusterNamespace stored, string ns, ServiceSpec spec, ServiceSpec? baseline)
+    {
+        if (stored.Quota.NanoCpus is not null)
+            RequireLimit(ns, spec, baseline, QuotaUsage.CpuLimit, "CPU", "--limit-cpu", "cpus");
+        if (stored.Quota.MemoryBytes is not null)
+            RequireLimit(ns, spec, baseline, QuotaUsage.MemoryLimit, "memory", "--limit-memory", "memory");
+        if (AllowsOverlap(spec) && (baseline is null || !AllowsOverlap(baseline)))
+            throw ApiException.Forbidden(
+                $"namespace {ns} has a quota, so the runs of {spec.Name} must not overlap: set "
+                + $"--concurrency, or the label {ServiceOptions.ScheduleOverlap.Label}, to forbid or replace",
+                ErrorCodes.QuotaExceeded);
+    }
+
     private static void RequireLimit(
         string ns, ServiceSpec spec, ServiceSpec? baseline, Func<ServiceSpec, long> limit, string resource,
         string flag, string key)
     {
+        bool NewlyLacksLimit(ServiceSpec next, ServiceSpec? old) => limit(next) == 0 && (old is null || limit(old) > 0);
         foreach (var container in spec.Template.PodContainers())
-            if (limit(spec.ViewOf(container)) == 0 && (baseline is null
-                || baseline.Template.PodContainer(container.Name) is not { } old || limit(baseline.ViewOf(old)) > 0))
+            if (NewlyLacksLimit(spec.ViewOf(container),
+                baseline?.Template.PodContainer(container.Name) is { } stored ? baseline.ViewOf(stored) : null))
                 throw ApiException.Forbidden(
                     $"namespace {ns} has a {resource} quota, so container {container.Name} of service "
                     + $"{spec.Name} needs a {resource} limit",
                     ErrorCodes.QuotaExceeded);
-        if (limit(spec) == 0 && (baseline is null || limit(baseline) > 0))
+        if (NewlyLacksLimit(spec, baseline))
             throw ApiException.Forbidden(
                 $"namespace {ns} has a {resource} quota, so service {spec.Name} needs a {resource} "
                 + $"limit: set {flag}, or deploy.resources.limits.{key} in a Compose file",

@@ -13,10 +13,8 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>
-/// Serves deploy webhook calls. A caller without a valid secret learns nothing, not even that webhooks exist. The path
-/// contains the secret, so it appears in no message.
-/// </summary>
+/// <summary>Serves deploy webhook calls. A caller without a valid secret learns nothing, not even that webhooks exist.
+/// The path contains the secret, so no message shows it.</summary>
 internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger logger)
 {
     /// <summary>Bytes. The body is only read to recognize notifications that are not pushes.</summary>

@@ -7,7 +7,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Allocates addresses on attachable networks to standalone containers.</summary>
+/// <summary>Allocates addresses to standalone containers (<c>docker run</c>), retrying on write conflicts.</summary>
 internal sealed partial class StandaloneAddresses(DispatchingContext context, ILogger logger)
 {
     private const int MaxAttempts = 20;
@@ -24,14 +24,7 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var state = context.Store.Current;
-            if (state.Node(node) is null)
-                throw Admission.Removed(node);
-            if (state.Network(request.Network) is not { } network)
-                throw Refused(StatusCodes.Status409Conflict, "this network was removed");
-            if (!network.Spec.Attachable)
-                throw Refused(
-                    StatusCodes.Status409Conflict,
-                    $"network {network.Spec.Name} is not attachable: only service tasks can use it");
+            var network = RequireAttachable(state, node, request.Network);
             if (state.Containers.GetValueOrDefault(endpoint) is { } known)
             {
                 if (known.NodeId != node || known.Address.Network != network.Id)
@@ -41,7 +34,7 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
                     return Assigned(network, known.Address);
                 continue;
             }
-            if (!request.Names.IsEmpty)
+            if (!request.Names.IsEmpty) // names are sent only for an endpoint that already has an address
                 throw Refused(StatusCodes.Status409Conflict, "the container has left the network");
             if (!FreeAddress.TryFind(state, network, endpoint, out var address))
                 throw Refused(
@@ -93,6 +86,16 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
                 || (status.State == NodeState.Down && status.Since + Defaults.OrphanAfter <= now))
             .Select(Change.Delete),
     ];
+
+    private static SwarmNetwork RequireAttachable(StateSnapshot state, NodeId node, NetworkId id)
+    {
+        if (state.Node(node) is null)
+            throw Admission.Removed(node);
+        var network = state.Network(id) ?? throw Refused(StatusCodes.Status409Conflict, "this network was removed");
+        return network.Spec.Attachable ? network : throw Refused(
+            StatusCodes.Status409Conflict,
+            $"network {network.Spec.Name} is not attachable: only service tasks can use it");
+    }
 
     /// <returns>false when the container has changed meanwhile</returns>
     private async Task<bool> TrySetNamesAsync(

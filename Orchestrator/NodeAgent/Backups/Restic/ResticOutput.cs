@@ -29,15 +29,14 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
         {
             if (Code == 12 || Mentions("wrong password or no key found"))
                 return "the password does not open the repository: check the password secret";
-            var text = string.Join("; ", Errors.SkipWhile(line => Mentions("Fatal: ") && !IsFatal(line))
-                .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal)).Distinct())
-                .Replace("Fatal: ", "", StringComparison.Ordinal);
+            var lines = Errors.SkipWhile(line => Mentions("Fatal: ") && !IsFatal(line)) // from the fatal error, if any
+                .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal)).Distinct();
+            var text = string.Join("; ", lines).Replace("Fatal: ", "", StringComparison.Ordinal);
             return text.Length == 0 ? $"restic exited with code {Code}"
                 : "restic: " + (text.Length > MaxMessageLength ? text[..MaxMessageLength] + "…" : text);
         }
     }
 
-    /// <exception cref="ResticException">restic failed</exception>
     public void EnsureSuccess()
     {
         if (Code != 0)

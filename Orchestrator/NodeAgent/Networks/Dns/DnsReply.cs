@@ -29,6 +29,7 @@ internal static class DnsReply
     private const int IsReply = 0x8000;
     private const int IsAuthority = 0x0400;
     private const int IsTruncated = TruncatedBit << 8;
+    private const int OpcodeMask = 0x7800;
     private const int RecursionDesired = 0x0100;
     private const int RecursionAvailable = 0x0080;
     private const int MaxLabelLength = 63;
@@ -96,11 +97,11 @@ internal static class DnsReply
     private static byte[] WithHeader(byte[] reply, int flags, int answers, int additions)
     {
         var queryFlags = DnsQuery.Number(reply, 2);
-        Write(2, flags | (queryFlags & (0x7800 | RecursionDesired)));
-        Write(4, reply.Length > DnsQuery.HeaderBytes ? 1 : 0);
-        Write(6, answers);
-        Write(8, 0);
-        Write(10, additions);
+        Write(2, flags | (queryFlags & (OpcodeMask | RecursionDesired)));
+        Write(4, reply.Length > DnsQuery.HeaderBytes ? 1 : 0); // QDCOUNT
+        Write(6, answers); // ANCOUNT
+        Write(8, 0); // NSCOUNT
+        Write(10, additions); // ARCOUNT
         return reply;
 
         void Write(int at, int value) => BinaryPrimitives.WriteUInt16BigEndian(reply.AsSpan(at), (ushort)value);

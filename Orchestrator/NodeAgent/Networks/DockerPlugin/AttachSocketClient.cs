@@ -5,10 +5,8 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
-/// <summary>
-/// Sent by the Docker network driver, which runs in a helper process, when a standalone container joins or leaves a
-/// network: one line of JSON on the daemon's socket. Either <see cref="Join"/> or <see cref="Leave"/> is set.
-/// </summary>
+/// <summary>One line of JSON from the Docker network driver (a helper process) to the daemon's socket: a standalone
+/// container joins or leaves a network. Either <see cref="Join"/> or <see cref="Leave"/> is set.</summary>
 /// <param name="Join">the engine's ID of the joining endpoint</param>
 /// <param name="Leave">the ID of the leaving endpoint; also sent for tasks; not retried if the daemon is down</param>
 /// <param name="Network">the engine's id of the network to join</param>

@@ -15,10 +15,8 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
         ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"), ("MALLOC_ARENA_MAX", "1"),
     ];
 
-    /// <summary>
-    /// Ensures that a helper from this binary serves the router's network namespace. An outdated helper is replaced
-    /// without dropping a request. Cheap when there is nothing to do.
-    /// </summary>
+    /// <summary>Ensures that a helper from this binary serves the router's network namespace. Replaces an outdated one
+    /// without dropping a request. Cheap when there is nothing to do.</summary>
     /// <exception cref="NetworkException">the helper fails to start</exception>
     public async Task EnsureAsync(CancellationToken ct)
     {

@@ -10,8 +10,7 @@ public sealed class NetworkPrograms(TimeProvider time)
     private static readonly TimeSpan RunTimeout = TimeSpan.FromSeconds(30);
 
     /// <param name="netns">the path of the network namespace that it runs in; empty for the current one</param>
-    /// <param name="input">its standard input</param>
-    /// <returns>its standard output</returns>
+    /// <returns>its standard output, after <paramref name="input"/> was sent to its standard input</returns>
     /// <exception cref="NetworkException">the program is missing, fails, or times out</exception>
     public Task<string> RunAsync(string netns, ImmutableArray<string> command, string input, CancellationToken ct) =>
         RunAfterAsync(Task.CompletedTask, netns, command, input, ct);

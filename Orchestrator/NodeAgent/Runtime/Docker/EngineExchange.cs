@@ -6,10 +6,8 @@ using Docker.DotNet;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// One HTTP request on its own connection to the engine. The framework's client can neither half-close an upgraded
-/// connection, nor read a response that arrives while the request body is still being sent.
-/// </summary>
+/// <summary>One HTTP request on its own connection to the engine. HttpClient can neither half-close an upgraded
+/// connection, nor read a response while the request body is still being sent.</summary>
 internal sealed class EngineExchange : IDisposable
 {
     private const int MaxHeadBytes = 32 * 1024;

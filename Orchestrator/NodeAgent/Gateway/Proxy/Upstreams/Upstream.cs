@@ -36,7 +36,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     /// <summary>The service has left the configuration.</summary>
     public bool IsClosed => _isClosed;
 
-    /// <summary>Cancelled when requests are queued until the last task has stopped. Ends its open streams.</summary>
+    /// <summary>Cancelled to end open streams when a planned interruption leaves the service no task.</summary>
     public CancellationToken Outage => _outage.Token;
 
     /// <summary>Completes with the next configuration.</summary>
@@ -95,7 +95,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     public LocalReply? LimitRate(string client, long now) =>
         _rates?.Take(client, now) is { } wait ? LocalReply.RateLimited(wait) : null;
 
-    /// <summary>A successful call must be followed by <see cref="Leave"/>.</summary>
+    /// <summary>Applies the limit of concurrent requests. After true, call <see cref="Leave"/>.</summary>
     public bool TryEnter()
     {
         Interlocked.Increment(ref _admitted);
