@@ -13,7 +13,7 @@ internal sealed class ClientSession(UInt128 client)
     /// <summary>Log index of its last command.</summary>
     public ulong LastUsed { get; set; }
 
-    /// <summary>Results below this sequence are forgotten.</summary>
+    /// <summary>The lowest sequence number whose result may still be cached.</summary>
     public ulong Floor { get; private set; } = 1;
 
     public IEnumerable<KeyValuePair<ulong, Applied>> Results => _results.OrderBy(result => result.Key);

@@ -4,7 +4,6 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Assembles a node from the contents of its directory.</summary>
 internal static class NodeOpener
 {
     /// <exception cref="LogException">the directory cannot be used</exception>
@@ -49,7 +48,7 @@ internal static class NodeOpener
         var start = opened.State;
         var state = new ReplicatedState(context.Machine);
         if (opened.Snapshot is { } snapshot)
-            state.ReadSnapshot(snapshot.Position.Index, snapshot.State)();
+            state.ReadSnapshot(snapshot.Position.Index, snapshot.State).Invoke(); // the returned action installs it
         var core = new RaftCore(options.ForCore(self, (int)context.Ids.NextNumber()), start);
         var wake = new Signal(context.Time);
         var loop = new NodeLoopContext

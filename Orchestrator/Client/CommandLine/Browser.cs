@@ -7,7 +7,6 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Opens a URL in the user's browser.</summary>
 internal static class Browser
 {
     /// <summary>

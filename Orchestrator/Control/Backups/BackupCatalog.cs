@@ -55,7 +55,7 @@ public sealed class BackupCatalog(StateSnapshot state)
         .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == ns
             && SlotTemplates.Matches(pattern, copy.DisplayName));
 
-    /// <summary>The name of the volume's runs and snapshots: its own, or that of its replicas' template.</summary>
+    /// <summary>The name of its runs and snapshots: the volume's, or the template if one replica is dumped.</summary>
     public string BackupNameOf(string ns, string volume) =>
         PolicyOf(ns, volume) is { Settings.DumpsOneReplica: true } policy ? policy.Volume : volume;
 
@@ -76,9 +76,9 @@ public sealed class BackupCatalog(StateSnapshot state)
         var last = lastIndex < 0 ? null : runs[lastIndex];
         var failures = runs[(lastIndex + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
         // The schedule counts from the last success (else the volume's creation), or from its own change if later.
-        var since = ActiveCopies(state, policy.Namespace, volume).Where(_ => last is null)
-            .Select(copy => copy.Meta.CreatedAt).Append(policy.ScheduleSetAt)
-            .Append(last is null ? default : last.PhaseStartedAt).Max();
+        IEnumerable<DateTimeOffset> starts = last is not null ? [last.PhaseStartedAt]
+            : ActiveCopies(state, policy.Namespace, volume).Select(copy => copy.Meta.CreatedAt);
+        var since = starts.Append(policy.ScheduleSetAt).Max();
         _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var problem);
         var isInProgress = failures.Length == 0 && runs.Any(run => !run.IsFinished && run.Phase != BackupPhase.Queued);
         return new BackupStatus

@@ -39,14 +39,18 @@ public static class PlannedOutages
         && (task.Suspension is not null
             || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.IsServing)));
 
-    /// <summary>A successor that does not listen yet. Only a planned one may start as soon as it is created.</summary>
-    private static bool IsStartingSuccessor(ServiceTask task) =>
-        task is { Desired: <= TaskState.Complete, Status.Restarts: 0 } && task.Restart?.NotBefore == task.Meta.CreatedAt
-        && task.Status is not { State: TaskState.Running, Detected.Listening.IsEmpty: false };
+    /// <summary>A planned successor that does not listen yet. Unlike one after a crash, it has no delay.</summary>
+    private static bool IsStartingSuccessor(ServiceTask task)
+    {
+        var isPlanned = task.Restart?.NotBefore == task.Meta.CreatedAt;
+        var isListening = task.Status is { State: TaskState.Running, Detected.Listening.IsEmpty: false };
+        return isPlanned && !isListening && task is { Desired: <= TaskState.Complete, Status.Restarts: 0 };
+    }
 
+    /// <summary>False if the successor has ended for good, or still has no node after its predecessor's loss.</summary>
     private static bool IsWorthAwaiting(StateSnapshot state, Service service, ServiceTask successor)
     {
-        // A slow program counts as running before it listens. Nodes report listening ports only for domains.
+        // A slow program counts as running before it listens. Nodes report listening ports only for HTTP ingress.
         if (successor.Status.State == TaskState.Running)
             return GatewayOptions.Domains.IsSet(service.Spec);
         if (successor.NodeId is null && state.Task(successor.Restart!.Replaces) is { } predecessor)

@@ -6,8 +6,8 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>
 /// A hold reserves a node for a large pending task (like <c>nominatedNodeName</c>, but evicting nothing), so that small
-/// tasks cannot starve it by taking the capacity that finishing jobs free there. Each queue, which is a namespace, has
-/// at most one hold. A <see cref="Claimant"/> is a group of identical pending tasks that fit on no node.
+/// tasks cannot starve it by taking the capacity that finishing jobs free there. Each namespace (a queue, as in Kueue)
+/// has at most one hold. A <see cref="Claimant"/> is a group of identical pending tasks that fit on no node.
 /// </summary>
 internal sealed class NodeHolds
 {
@@ -17,7 +17,7 @@ internal sealed class NodeHolds
 
     private static readonly TimeSpan QueueCooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>The cluster allows one hold for each such number of nodes, and at least one.</summary>
+    /// <summary>The cluster allows one hold per this many nodes, and at least one.</summary>
     private const int NodesPerHold = 10;
 
     private readonly SchedulingRun _run;
@@ -61,7 +61,7 @@ internal sealed class NodeHolds
             _holders.Remove(_state.SpecOf(task).Namespace);
     }
 
-    /// <summary>Starts or renews the task's hold, and sets the capacity aside for this decision.</summary>
+    /// <summary>Starts or renews the task's hold, and reserves the capacity for this scheduling run.</summary>
     public Nomination? TryHold(Claimant claimant, ServiceTask task)
     {
         var ns = claimant.Group.Request.Spec.Namespace;
@@ -98,18 +98,20 @@ internal sealed class NodeHolds
     private Candidate? StillUsable(Claimant claimant, Nomination hold) => _run.Table.Find(hold.Node.Value) is { } node
         && claimant.IsFull(node) && UsageAfterJobs(claimant, node) is not null ? node : null;
 
-    /// <summary>The node with the least shortage. One where any single job's end is enough needs no hold.</summary>
+    /// <summary>Among the nodes whose resources are taken by other tasks, the one with the least shortage.</summary>
     private Candidate? ChooseNode(Claimant claimant)
     {
         var best = claimant.NodesToSearch(_run.Table, _run.Now, MinWait, out var isPartial)
-            .Where(node => UsageAfterJobs(claimant, node) is not null && JobsOn(node).Any(
-                job => !Demand.Of(job.Spec).IsEmpty
-                    && !Preemptions.FitsWith(job.SubtractFrom(node.Usage), claimant.Group, node)))
+            .Where(node => UsageAfterJobs(claimant, node) is not null && NeedsHold(claimant, node))
             .MinBy(node => (Shortage(claimant.Group.Request, node), node.TieBreaker));
         if (best is null && isPartial)
             _run.WakeAt(_run.Now + MinWait);
         return best;
     }
+
+    /// <summary>No hold is needed if the end of any single job would free enough for the task.</summary>
+    private bool NeedsHold(Claimant claimant, Candidate node) => JobsOn(node).Any(job =>
+        !Demand.Of(job.Spec).IsEmpty && !Preemptions.FitsWith(job.SubtractFrom(node.Usage), claimant.Group, node));
 
     /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
     private NodeUsage? UsageAfterJobs(Claimant claimant, Candidate node)

@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Keeps tasks off nodes that cannot resolve the service names (DNS names like Kubernetes Services) on their networks.
-/// These need version 0.3, or 0.4 to target one replica. Older nodes find a service of that name, or nothing. Pure.
+/// The agent features that a node needs to resolve the service names (like Kubernetes Services) on a task's networks:
+/// those of version 0.3, or 0.4 to target one replica. Older nodes resolve a service of that name, or nothing. Pure.
 /// </summary>
 public static class ServiceNameNeeds
 {

@@ -45,36 +45,39 @@ internal static class GlobalTasks
         if (excluded.Count == 0)
             return;
         var hasEligibleNode = HasEligibleNode(state, service.Id, spec);
-        // ReasonToHoldUpdate does not cover the case in which the previous revision matches no node either.
-        var mayUpdate = hasEligibleNode || progress.Policy.FailureAction == FailureAction.Continue;
-        // The disruption budget counts a new task as unavailable only once it is stored, so evictions wait until then.
-        var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldTask(task));
-        var isUpdating = plan.Active.Except(excluded)
-            .Any(task => progress.IsUpdating(task) && !WaitsForOldTask(task));
-        var stopsLeft =
-            isUpdating ? 0 : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
+        // A disruption budget counts a new task as unavailable only once it is stored, so evictions wait until then.
+        var isAddingTask = plan.Active.Any(task => state.Task(task.Id) is null && !WaitsForOldTask(task, progress));
+        var stopsLeft = StopsAllowedByUpdate(plan, progress, excluded, hasEligibleNode);
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
         {
-            var reason = ExclusionOf(state, task, spec)!;
-            var hasBudget = AvailabilityGate.HasBudget(state, task);
+            var (reason, hasBudget) = (ExclusionOf(state, task, spec)!, AvailabilityGate.HasBudget(state, task));
             if (hasBudget && isAddingTask)
                 continue;
-            // If the task's own revision excludes the node, the node has changed. Otherwise the update excludes it.
-            var hasNodeChanged = !PlacementFit.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
-            if (hasNodeChanged)
-            {
-                // With a disruption budget, the task keeps running until some node is eligible.
-                if (hasEligibleNode || !hasBudget)
-                    plan.TryEvict(task, StopCause.Constraints, reason);
-            }
-            else if (mayUpdate && stopsLeft > 0 && plan.TryEvict(task, StopCause.Update, reason))
+            // If the task's own revision allows the node, the update excludes it. Otherwise the node has changed.
+            var isExcludedByUpdate = PlacementFit.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
+            var awaitsEligibleNode = hasBudget && !hasEligibleNode;
+            if (isExcludedByUpdate && stopsLeft > 0 && plan.TryEvict(task, StopCause.Update, reason))
                 stopsLeft--;
+            else if (!isExcludedByUpdate && !awaitsEligibleNode)
+                plan.TryEvict(task, StopCause.Constraints, reason);
         }
-
-        // Nodes may share storage, so a task with writable mounts may have to wait until the old task has stopped.
-        bool WaitsForOldTask(ServiceTask task) =>
-            task is { MayStart: false, Restart: null } && progress.IsSingleWriter(task);
     }
+
+    /// <summary>The update's unused parallelism; 0 while it replaces other tasks, or must wait for a node.</summary>
+    private static int StopsAllowedByUpdate(
+        TaskPlan plan, UpdateProgress progress, List<ServiceTask> excluded, bool hasEligibleNode)
+    {
+        var isUpdating = plan.Active.Except(excluded)
+            .Any(task => progress.IsUpdating(task) && !WaitsForOldTask(task, progress));
+        // ReasonToHoldUpdate does not cover the case in which the previous revision matches no node either.
+        if (isUpdating || (!hasEligibleNode && progress.Policy.FailureAction != FailureAction.Continue))
+            return 0;
+        return progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(plan.State, task));
+    }
+
+    /// <summary>Nodes may share storage, so a task with writable mounts may have to wait for the old task.</summary>
+    private static bool WaitsForOldTask(ServiceTask task, UpdateProgress progress) =>
+        task is { MayStart: false, Restart: null } && progress.IsSingleWriter(task);
 
     /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
     /// <returns>why the update cannot proceed; null if it can</returns>
@@ -124,12 +127,11 @@ internal static class GlobalTasks
             if (task.Desired > TaskState.Complete || Restarts.IsFinal(plan.State, task)
                 || PlacementFit.RejectionOf(node, spec) is not { } reason)
                 continue;
-            if (node.Spec.Availability == Availability.Drain)
-            {
-                if (!NodeFitness.LeavesLast(plan.State, task) && !NodeFitness.WaitsForBudget(plan, task))
-                    plan.TryEvict(task, StopCause.ForcedDrain, reason);
-            }
-            else if (ExclusionOf(plan.State, task, spec) is null)
+            var isDrained = node.Spec.Availability == Availability.Drain;
+            // On a drained node, it outlasts the tasks that may need it, and respects its disruption budget.
+            if (isDrained && !NodeFitness.LeavesLast(plan.State, task) && !NodeFitness.WaitsForBudget(plan, task))
+                plan.TryEvict(task, StopCause.ForcedDrain, reason);
+            else if (!isDrained && ExclusionOf(plan.State, task, spec) is null)
                 plan.TryEvict(task, StopCause.Constraints, reason);
         }
     }

@@ -28,8 +28,8 @@ internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, ISt
 /// Finds services by their HTTP ingress routes (host and path) and by those routes' secrets, and detects conflicts. The
 /// API checks first, for the error message. The state machine checks again, so that only one concurrent write succeeds.
 /// </summary>
-/// <param name="claims">the store's secondary index. Each key ends in its owner's key, and so enforces no uniqueness:
-/// versions before 0.3 stored routes without checking them, and such a state must still load</param>
+/// <param name="claims">the store's secondary index, with keys like <c>route/example.com/www/PATH#SERVICE</c>. These
+/// enforce no uniqueness: versions before 0.3 stored routes unchecked, and such a state must still load</param>
 /// <param name="find">looks an object up in the whole state</param>
 public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
 {
@@ -66,7 +66,6 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
             || Differs(GatewayOptions.Redirects, old, service) || Differs(GatewayOptions.Tls, old, service);
     }
 
-    /// <summary>Any service with a domain; null if there is none.</summary>
     public Service? AnyOwner() => Owners(Routes).FirstOrDefault();
 
     public Service? OwnerOf(string host, string path) => Owners(RoutePrefix(host, path)).FirstOrDefault();
@@ -101,16 +100,20 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
     {
         // All services of a host have the same namespace and TLS mode, so checking one is enough.
         var peer = Owners(HostPrefix(host), service).FirstOrDefault();
-        var overlapping = !host.Contains('.') ? []
-            : Owners(DomainName.IsWildcard(host) ? ParentPrefix(host) : $"{ParentPrefix(host)}*/", service);
-        if (overlapping.Prepend(peer).FirstOrDefault(other => other is not null
-            && other.Namespace != service.Namespace) is { } foreign)
+        var foreign = OverlappingOwners(service, host).Prepend(peer)
+            .FirstOrDefault(other => other is not null && other.Namespace != service.Namespace);
+        if (foreign is not null)
             return new(RouteConflictKind.OtherNamespace, host, foreign);
         return peer is not null && host != DomainName.Any
             && GatewayOptions.Tls.Of(peer.Spec) != GatewayOptions.Tls.Of(service.Spec)
             ? new(RouteConflictKind.OtherTlsMode, host, peer)
             : null;
     }
+
+    /// <summary>For a wildcard, the services of the hosts that it matches; for a host, those of its wildcard.</summary>
+    private IEnumerable<Service> OverlappingOwners(Service service, string host) => host.Contains('.')
+        ? Owners(DomainName.IsWildcard(host) ? ParentPrefix(host) : $"{ParentPrefix(host)}*/", service)
+        : [];
 
     private IEnumerable<Service> Owners(string prefix, Service? except = null) => claims.StartingWith(prefix)
         .Where(claim => claim.Value != except?.Key).Select(claim => (Service)find(Table.Services, claim.Value)!);

@@ -79,7 +79,7 @@ public static class HostPathPins
             return;
         if (VolumeMounts.HasRun(task))
         {
-            // A pin without paths only chose the first node. With failover, a confirmed pin follows the task.
+            // A pin without paths only chose the first node. With volume failover, a confirmed pin follows the task.
             if (pin.Paths.IsEmpty)
                 changed[record.Key] = record with { Pin = null };
             else if (Of(state, spec) is not null

@@ -2,10 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// A parsed image reference, <c>[HOST[:PORT]/]PATH[:TAG][@DIGEST]</c>. The default host is Docker Hub, where a
-/// single-component path gets the prefix <c>library</c>.
-/// </summary>
+/// <summary>An image reference: <c>[HOST[:PORT]/]PATH[:TAG][@DIGEST]</c>. The default host is Docker Hub.</summary>
 public sealed record ImageName
 {
     public const string DockerHub = "docker.io";
@@ -24,7 +21,7 @@ public sealed record ImageName
     /// <summary>The host, with the port when one is named.</summary>
     public required string Registry { get; init; }
 
-    /// <summary>Within the registry: <c>library/nginx</c>.</summary>
+    /// <summary>Within the registry. On Docker Hub, <c>nginx</c> becomes <c>library/nginx</c>.</summary>
     public required string Path { get; init; }
 
     /// <summary>Empty if not specified.</summary>

@@ -55,7 +55,7 @@ public static class DurableFile
             Directory.Delete(path, recursive: true);
     }
 
-    /// <summary>Makes names that were added to or removed from the directory durable.</summary>
+    /// <summary>Makes the creation and removal of the directory's entries durable.</summary>
     public static void FlushDirectory(string path)
     {
         if (!OperatingSystem.IsLinux())

@@ -5,10 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// The HTTPS certificate for browsers and other clients that do not trust the cluster's CA. Changed files are
-/// reloaded, so automatic renewal needs no restart.
-/// </summary>
+/// <summary>The HTTPS certificate for clients that do not trust the cluster's CA. Reloads renewed files.</summary>
 public sealed partial class WebCertificate : IDisposable
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(365);
@@ -44,7 +41,7 @@ public sealed partial class WebCertificate : IDisposable
 
     /// <summary>A self-signed certificate, created on first use. Users verify <see cref="Fingerprint"/>.</summary>
     /// <param name="path">where it is stored, so that users need to accept it only once</param>
-    /// <param name="seal">encrypts the file; while it is locked, a temporary certificate is served</param>
+    /// <param name="seal">autolock's file encryption; until the unlock, a temporary certificate is served</param>
     public static WebCertificate SelfSigned(
         string path, string hostname, TimeProvider time, ILogger logger, DiskSeal? seal = null) =>
         new(path, path, hostname, time, logger) { _seal = seal ?? DiskSeal.None };

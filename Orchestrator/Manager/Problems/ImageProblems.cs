@@ -4,7 +4,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Pushed images that services use, and that no node has any more. Pure.</summary>
+/// <summary>Finds used images that were pushed to nodes instead of a registry, and that no node has. Pure.</summary>
 internal static class ImageProblems
 {
     public static IEnumerable<Problem> Of(StateSnapshot state)

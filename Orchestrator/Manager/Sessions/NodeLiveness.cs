@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <param name="Suspects">nodes that get no new tasks from now on</param>
 /// <param name="Lost">nodes to mark as down</param>
-/// <param name="Fenced">nodes whose lease has expired, so that they must have stopped their at-most-once tasks</param>
+/// <param name="Fenced">down nodes whose lease has expired, so that their exclusive tasks must have stopped</param>
 internal sealed record LivenessResult(
     ImmutableArray<NodeId> Suspects, ImmutableArray<NodeId> Lost, ImmutableArray<NodeId> Fenced);
 
@@ -50,21 +50,26 @@ internal static class NodeLiveness
     /// <summary>Added for the manager's own node: its host is up, so only a lasting agent failure counts.</summary>
     private static readonly TimeSpan LocalNodeGrace = TimeSpan.FromMinutes(5);
 
-    /// <summary>
-    /// Extends the timeouts if missing heartbeats may be this manager's fault. In order: no node has sent one yet, as
-    /// on a busy host; the local agent's are late; or several nodes time out together and only one is left. The last
-    /// case is a partition, and affects only a single manager: with several, it would lose leadership. When the
-    /// partition ends, all timeouts restart.
-    /// </summary>
+    /// <summary>Restarts or extends the timeouts if missing heartbeats may be this manager's fault.</summary>
     public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
     {
-        if (beats.LastSeen.Count == 0 && now < beats.StartedAt + Grace)
-            return beats with { ResumedAt = now };
         var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
+        var awaitsFirstHeartbeat = beats.LastSeen.Count == 0 && now < beats.StartedAt + Grace; // as on a busy host
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
-        if (beats.LastSeen.TryGetValue(beats.LocalNodeId, out var own)
-            && own.At + timeout <= now && now < own.At + Grace)
-            return beats with { ResumedAt = now };
+        var isSlow = beats.LastSeen.TryGetValue(beats.LocalNodeId, out var own)
+            && own.At + timeout <= now && now < own.At + Grace;
+        return awaitsFirstHeartbeat || isSlow
+            ? beats with { ResumedAt = now }
+            : DetectPartition(state, beats, timeout, now);
+    }
+
+    /// <summary>
+    /// Assumes a partition when several nodes time out together and at most one is left. This affects only a single
+    /// manager: one of several would lose leadership. When a second node responds again, all timeouts restart.
+    /// </summary>
+    private static HeartbeatLog DetectPartition(
+        StateSnapshot state, HeartbeatLog beats, TimeSpan timeout, DateTimeOffset now)
+    {
         var (responsive, overdue) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))
         {
@@ -171,7 +176,7 @@ internal sealed partial class LivenessLoop(
             InitialNodes = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
             LocalNodeId = context.Self,
         };
-        // Each round uses the time at which it was due, so that a stall anywhere in the loop is discounted.
+        // Each check uses the time at which it was due, so that a stall anywhere in the loop counts against no node.
         var now = sessions.Now;
         for (var previous = Limits; ;)
         {
@@ -184,31 +189,31 @@ internal sealed partial class LivenessLoop(
             await ApplyAsync(NodeLiveness.Evaluate(state, beats, now), beats, ct);
             ForgetRemoved(state);
             await AfterCheck(ct);
-            if (IsSingleNode)
-            {
-                await _nodesChanged.WaitAsync(SingleNodePause, ct);
-                now += SingleNodePause;
-                // The wait may end early, and so hide a stall since another node joined.
-                if (!IsSingleNode)
-                    beats = beats with { ResumedAt = sessions.Now };
-            }
-            else
-            {
-                var pause = Limits.Heartbeat / ChecksPerHeartbeat;
-                pause = pause < MaxPause ? pause : MaxPause;
-                await Task.Delay(pause, context.Time, ct);
-                now += pause;
-            }
-            var lag = sessions.Now - now;
-            if (lag < TimeSpan.Zero)
-                (now, lag) = (now + lag, TimeSpan.Zero);
-            // Every check runs a little late, more so on a busy host.
-            sessions.DiscountStall(lag);
-            if (lag < Limits.Suspect)
-                continue;
-            LogStalled(logger, lag.TotalSeconds);
-            beats = beats with { ResumedAt = sessions.Now };
+            (beats, now) = await WaitForNextCheckAsync(beats, now, ct);
         }
+    }
+
+    /// <returns>the log, with restarted timeouts if this manager may have stalled, and the next check's time</returns>
+    private async Task<(HeartbeatLog, DateTimeOffset)> WaitForNextCheckAsync(
+        HeartbeatLog beats, DateTimeOffset lastCheck, CancellationToken ct)
+    {
+        var (wasSingleNode, interval) = (IsSingleNode, Limits.Heartbeat / ChecksPerHeartbeat);
+        var pause = wasSingleNode ? SingleNodePause : TimeSpan.FromTicks(Math.Min(interval.Ticks, MaxPause.Ticks));
+        if (wasSingleNode)
+            await _nodesChanged.WaitAsync(pause, ct);
+        else
+            await Task.Delay(pause, context.Time, ct);
+        // A single node's wait may end early, and so hide a stall since another node joined.
+        if (wasSingleNode && !IsSingleNode)
+            beats = beats with { ResumedAt = sessions.Now };
+        var (due, wokeAt) = (lastCheck + pause, sessions.Now);
+        var checkAt = wokeAt < due ? wokeAt : due;
+        var lag = wokeAt - checkAt;
+        sessions.DiscountStall(lag); // every check runs a little late, more so on a busy host
+        if (lag < Limits.Suspect)
+            return (beats, checkAt);
+        LogStalled(logger, lag.TotalSeconds);
+        return (beats with { ResumedAt = sessions.Now }, checkAt);
     }
 
     private Task ApplyAsync(LivenessResult result, HeartbeatLog beats, CancellationToken ct) => Task.WhenAll([

@@ -49,7 +49,8 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         try
         {
             TrackMinReady(context.Store.Current.Tasks.Values);
-            for (var interval = Task.CompletedTask; await WaitForReportsAsync(ct);)
+            var interval = Task.CompletedTask;
+            while (await WaitForReportsAsync(ct))
             {
                 await interval;
                 var batch = TakeBatch();
@@ -76,7 +77,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
     }
 
-    /// <summary>Also ends min-ready periods meanwhile. A separate loop could overwrite a newer report.</summary>
+    /// <summary>Meanwhile marks tasks as running after min-ready. Another loop could overwrite newer reports.</summary>
     private async Task<bool> WaitForReportsAsync(CancellationToken ct)
     {
         var arrival = _queue.Reader.WaitToReadAsync(ct).AsTask();
@@ -110,10 +111,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     /// <summary>No lease for a node that is marked down, because its exclusive tasks may be replaced.</summary>
     private bool MayRenew(NodeId node) => context.Store.Current.Node(node) is { IsDown: false };
 
-    /// <summary>
-    /// Confirms with a quorum that there is no newer leader. If there were one, the barrier would bring this manager up
-    /// to date, and this leadership would be cancelled.
-    /// </summary>
+    /// <summary>Needs a quorum. If the read barrier reveals a newer leader, this leadership is cancelled.</summary>
     private async Task ConfirmLeadershipAsync(CancellationToken ct)
     {
         for (var failures = 1; ; failures++)
@@ -152,6 +150,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             await WriteAsync([.. part], ct);
     }
 
+    /// <summary>Retries until all are stored. Halves a log entry that is too large, down to a single change.</summary>
     private async Task WriteAsync(List<ReportedStatus> reports, CancellationToken ct)
     {
         var (limit, failures) = (TransactionLimit, 0);
@@ -219,7 +218,6 @@ internal static class StatusDecision
     private const int MaxPorts = 256;
 
     /// <param name="reports">oldest first</param>
-    /// <param name="now">the update time of the changed tasks</param>
     public static ImmutableArray<Change> Decide(
         StateSnapshot state, IEnumerable<ReportedStatus> reports, DateTimeOffset now)
     {
@@ -264,7 +262,7 @@ internal static class StatusDecision
     private static bool AgentsMayReport(TaskState state) =>
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
-    /// <summary>Truncates long values, and clears the fields that the cluster's log format cannot store.</summary>
+    /// <summary>Truncates long values, and clears the fields that the cluster's storage format version lacks.</summary>
     private static TaskStatus Bounded(TaskStatus status, int format) => status with
     {
         Notice = format < Formats.Images ? "" : Bounded(status.Notice),

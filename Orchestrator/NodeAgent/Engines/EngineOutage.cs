@@ -29,7 +29,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             return status.IsServing ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
-        // A hung engine may yet start it beside its replacement: unsafe if exclusive, or with a single-writer volume.
+        // A hung engine may yet start it beside its replacement, which is unsafe if it must never run twice.
         if (mayStillStart && IsExclusive(task.Assignment))
             return null;
         return FinalStatusOf(task, hasRun, now);

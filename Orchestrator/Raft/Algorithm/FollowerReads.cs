@@ -6,7 +6,6 @@ internal sealed class FollowerReads(RaftState state)
     private readonly LinkedList<ForwardedRead> _waiting = [];
     private readonly Dictionary<ulong, LinkedListNode<ForwardedRead>> _byTicket = [];
 
-    /// <summary>The current time in ticks.</summary>
     private long _now;
 
     private int TimeoutTicks => 2 * state.Options.ElectionTicks;

@@ -1,8 +1,8 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
-/// The leader's side of ReadIndex. A read takes the commit index at the start of its round, and completes when a
-/// quorum has acknowledged that round, which confirms the leadership.
+/// The leader's side of ReadIndex. A read takes the commit index at the start of a heartbeat round, and completes when
+/// a quorum has acknowledged that round, which confirms the leadership. A ticket is a read's request ID.
 /// </summary>
 internal sealed class ReadRounds(RaftState state)
 {
@@ -23,7 +23,6 @@ internal sealed class ReadRounds(RaftState state)
             Reply(read); // index 0 rejects the read
     }
 
-    /// <summary>Starts one round for all waiting reads.</summary>
     public void Begin(ulong round)
     {
         foreach (var read in _waiting)

@@ -21,7 +21,7 @@ internal static class DoctorCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var isJson = run.Choice("--format", "table", "json") == "json";
-        // Findings name every namespace but default. Name that too if a flag or remote credential may select another.
+        // Suggested commands omit the default namespace. Add it if a flag or a remote credential may select another.
         var selectsOther = run.Address is { Namespace: not null } or { Target: not null };
         var hints = run.Hints with { Namespace = selectsOther ? TargetNamespaces.Default : null };
         var findings = (await DiagnoseAsync(run, ct)).Select(finding => finding with

@@ -11,7 +11,7 @@ internal static class AutoscalerRows
     {
         var (service, target) = (workload.Service, workload.Name);
         var declared = service.Spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler);
-        // As with workloads, only an applied object has a name that is unique in its namespace.
+        // A manifest's name is unique only after "swarmnet apply". Stacks may share it, and use the service's name.
         var name = (workload.Alias == target.Name ? declared : null) ?? target.Name;
         return new KubeRow(new(KubeKind.Autoscaler, name), service.Id, service.CreatedAt)
         {

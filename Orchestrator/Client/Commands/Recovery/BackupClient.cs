@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Recovery;
 
-/// <summary>API calls for backups and the key of the Raft log.</summary>
 internal static class BackupClient
 {
     public static Task DownloadBackupAsync(

@@ -19,7 +19,7 @@ internal static class StackRecording
 
     private static async Task SendAsync(Invocation run, string stack, Func<Task> send)
     {
-        if (stack == StackNames.Applied)
+        if (stack == StackNames.Applied) // the stack of "swarmnet apply" has no history
             return;
         try
         {

@@ -2,7 +2,7 @@ using Orchestrator.Client.Kubernetes.Schema;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>A workload's constraints, spreading and affinities: <c>~</c> is soft, <c>@</c> the topology key.</summary>
+/// <summary>Translates a pod's node selectors, affinities and topology spread into placement rules.</summary>
 internal static class PodPlacement
 {
     private const string Required = "requiredDuringSchedulingIgnoredDuringExecution";
@@ -35,6 +35,7 @@ internal static class PodPlacement
         affinity[Preferred].Items.Select(item => (Item: item, Weight: item["weight"].Number))
             .OrderByDescending(pair => pair.Weight).Select(pair => pair.Item);
 
+    /// <summary>Adds rules like <c>service==db @ zone</c>. A <c>~</c> after the operator marks a soft rule.</summary>
     private static void AddAffinity(Workload workload, ObjectSet set, Field term, string op)
     {
         if (term["namespaces"].Texts.Any(ns => ns != set.Namespace))

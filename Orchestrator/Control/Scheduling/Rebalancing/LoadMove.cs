@@ -4,8 +4,8 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
 /// Decides whether the usage strategy moves a running task, like Kubernetes' descheduler. A score is a node's load in
-/// millionths; the source's excludes the task. To ignore spikes, the source's low estimate is compared with the
-/// target's high one. The target always ranks better than the source, so no move is worth undoing.
+/// millionths, without this task. To ignore spikes, a low estimate of the source's score is compared with a high one of
+/// the target's. The scheduler always ranks the target above the source, so no move is worth undoing.
 /// </summary>
 /// <param name="Freed">the usage on the source of the task and the tasks that move with it</param>
 /// <param name="Added">their expected usage on the target</param>
@@ -38,14 +38,15 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
     public string? ReasonToSpread(GroupNodes group, Candidate source, Candidate target)
     {
         var (onSource, onTarget) = (group.StayingOn(source), group.StayingOn(target));
-        return onSource > onTarget && HasUsableLoad(source) && HasUsableLoad(target)
-            && group.RankOf(source).PoolRank.Share - group.RankOf(target).PoolRank.Share >= Margin
+        var isTargetLessLoaded = onSource > onTarget && HasUsableLoad(source) && HasUsableLoad(target)
+            && group.RankOf(source).PoolRank.Share - group.RankOf(target).PoolRank.Share >= Margin;
+        return isTargetLessLoaded
             && target.Load!.HighScoreWith(Added) < Math.Max(HighLoad, source.Load!.LowScoreWith(Freed))
             ? $"{onSource + 1} of its tasks on {Name(source)}, {onTarget} on {Name(target)}"
             : null;
     }
 
-    /// <summary>Agents before 0.3 send no samples. For other nodes a move waits for one, as after elections.</summary>
+    /// <summary>A move waits for a usage sample, as after an election. Agents before 0.3 never send one.</summary>
     private static bool HasUsableLoad(Candidate node) => node.Load!.Reading.Sample is not null
         || !node.Node.Description.Abilities.HasFlag(AgentAbilities.UsageReports);
 

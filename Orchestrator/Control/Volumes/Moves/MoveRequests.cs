@@ -37,6 +37,7 @@ public static class MoveRequests
                 $"several copies of volume {EngineNames.DisplayName(name)} are being moved: select one with --from"),
         };
 
+    /// <summary>Prefers a bound copy: the one that all tasks use, like a bound local PersistentVolume.</summary>
     private static Volume SourceOf(IReadOnlyList<Volume> copies, string name, Node? source)
     {
         var plainName = EngineNames.DisplayName(name);

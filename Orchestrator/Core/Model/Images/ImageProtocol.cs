@@ -8,7 +8,7 @@ public sealed record ImageStreamRequest : StreamRequest
 {
     [Key(0)] public ImageOperation Operation { get; init; }
 
-    /// <summary>A <see cref="PushedImage"/>'s reference; for <see cref="ImageOperation.Untag"/>, name:tag.</summary>
+    /// <summary>An image pushed to nodes, not a registry; for <see cref="ImageOperation.Untag"/>, name:tag.</summary>
     [Key(1)] public string Image { get; init; } = "";
 
     /// <summary>Digests of the uncompressed layers, lowest first.</summary>
@@ -25,7 +25,7 @@ public sealed record ImageStreamRequest : StreamRequest
     /// <inheritdoc cref="PushedImage.Signature"/>
     [Key(6)] public string Signature { get; init; } = "";
 
-    /// <summary>If set, <see cref="Image"/> is a registry's pinned image, and this is the tag of its copy.</summary>
+    /// <summary>If set, <see cref="Image"/> is a registry image copied between nodes, and this tags the copy.</summary>
     [Key(7)] public string PeerTag { get; init; } = "";
 }
 

@@ -48,7 +48,7 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>Set on a task that replaces an ended one.</summary>
     [Key(8)] public RestartRecord? Restart { get; init; }
 
-    /// <summary>The units, ports and shared tasks chosen at placement; null if the task needs none.</summary>
+    /// <summary>The generic resources, ports and shared tasks chosen at placement; null if it needs none.</summary>
     [Key(9)] public TaskGrant? Grant
     {
         get => _rare.Grant;
@@ -90,7 +90,7 @@ public sealed record ServiceTask : IStoreObject
         init => _rare = value == Run ? _rare : _rare with { Run = value };
     }
 
-    /// <summary>The node reserved for a pending task. Only set while queues are enabled.</summary>
+    /// <summary>Like a pod's <c>nominatedNodeName</c>. Only set while fair-share queues are enabled.</summary>
     [Key(16)] public Nomination? Nomination
     {
         get => _rare.Nomination;
@@ -115,14 +115,14 @@ public sealed record ServiceTask : IStoreObject
         init => _startsAfter = value?.Value;
     }
 
-    /// <summary>The state's index when <see cref="TaskStatus.IsPrimary"/> became true; 0 while it is false.</summary>
+    /// <summary>The Raft index at which the task became its database's primary; 0 while it is not one.</summary>
     [Key(19)] public ulong PromotionIndex
     {
         get => _rare.PromotionIndex;
         init => _rare = value == PromotionIndex ? _rare : _rare with { PromotionIndex = value };
     }
 
-    /// <summary>A dump is being loaded into its new volume, so it has no traffic, DNS names or host ports.</summary>
+    /// <summary>A database dump is being restored into its new volume: no traffic, DNS names or host ports.</summary>
     [Key(20)] public bool IsIsolated
     {
         get => _rare.IsIsolated;
@@ -164,7 +164,7 @@ public readonly record struct TaskSlot(ulong Run, int Number, NodeId? Node);
 [MessagePackObject]
 public sealed record TaskGrant
 {
-    /// <summary>Named units, each with its <see cref="GenericResource.Unit"/>; counts of those without names.</summary>
+    /// <summary>Generic resources such as GPUs: each named unit, and a count for kinds without names.</summary>
     [Key(0)] public ImmutableArray<GenericResource> Generic { get; init; } = [];
 
     /// <summary>The port chosen from each host-mode port range.</summary>
@@ -217,7 +217,6 @@ public sealed record Eviction
 [MessagePackObject]
 public sealed record RestartRecord
 {
-    /// <summary>The task that ended.</summary>
     [Key(0)] public required TaskId Replaces { get; init; }
 
     /// <summary>The replacement is prepared at once but not started before this moment.</summary>

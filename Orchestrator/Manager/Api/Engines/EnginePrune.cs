@@ -32,10 +32,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(_ct)) ?? new JsonObject();
     }
 
-    /// <summary>
-    /// Spares the engine's copies of the cluster's networks, those of Swarm mode, and those of stopped containers,
-    /// which could not start again. Returns the deleted names.
-    /// </summary>
+    /// <summary>Spares cluster and Swarm mode networks, and those that stopped containers need to start.</summary>
+    /// <returns>the deleted names</returns>
     public async Task<List<string>> NetworksAsync(PruneFilter filter)
     {
         var deleted = new List<string>();
@@ -59,7 +57,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return deleted;
     }
 
-    /// <returns>the response; null if the engine's own prune is safe</returns>
+    /// <returns>the API response; null if the cluster needs none of them, so the engine's own prune is safe</returns>
     public async Task<JsonNode?> VolumesAsync()
     {
         if (!_guard.IsInCluster || !IncludesNamedVolumes(http))
@@ -95,7 +93,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
             .Where(image => !onlyDangling || UsedImageIndex.TagsOf(image).Length == 0).ToArray();
         var kept = await _guard.KeptImagesAsync(_ct);
-        await _guard.UnpinAsync(kept, selected, _ct);
+        await _guard.UnpinAsync(kept, selected, _ct); // removes placeholder containers that protect unneeded images
         if (selected.All(image => kept.UseOf(image) is null))
             return null;
         var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()

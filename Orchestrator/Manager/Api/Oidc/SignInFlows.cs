@@ -10,10 +10,7 @@ using Orchestrator.Manager.Api.Access;
 
 namespace Orchestrator.Manager.Api.Oidc;
 
-/// <summary>
-/// The authorization code flow with PKCE, the device flow, and refresh. The client holds all state, so any manager can
-/// serve any step.
-/// </summary>
+/// <summary>The code (with PKCE), device and refresh flows. Stateless, so any manager can serve any step.</summary>
 internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfiguration metadata, TimeProvider time)
 {
     private const string OfflineScope = "offline_access";
@@ -66,6 +63,7 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
         }
         else if (response.GetValueOrDefault("error") == "invalid_request" && provider.ClientSecret.Length > 0)
         {
+            // Okta rejects the client ID in the form as a second credential beside Basic authentication.
             var retried = await _issuer.PostAsync(metadata, endpoint, form, repeatsClientId: false, ct);
             if (retried.GetValueOrDefault("error") != "invalid_request")
                 response = retried;

@@ -11,12 +11,13 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Api.Stacks;
 
 /// <summary>
-/// The stack revision to which a rollback returns. Maps its specs to the current IDs of networks, secrets and configs
-/// (files), and selects the jobs that must not run again: Helm hooks and Compose migrations. Pure.
+/// The stack revision to which a rollback returns. Maps its recorded specs to the current IDs of networks, secrets and
+/// configs (files), and selects the jobs that must not run again: Helm hooks and Compose migrations. Pure.
 /// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
 {
+    /// <summary>The jobs whose completion a recorded or current spec awaits with <c>depends_on</c>.</summary>
     private HashSet<string> AwaitedJobs => field ??=
     [
         .. revision.Services.SelectMany(service => new[] { service.Spec, state.ServiceNamed(service.Spec.Name)?.Spec })
@@ -29,9 +30,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Like Helm, a rollback does not repeat the migrations of an earlier release.</summary>
     public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
-    /// <summary>A job that other services wait for. An old migration often fails on a newer schema, or reverts it, so
-    /// it is skipped. It does run if its revision failed, as it may never have run, or if it replaces a migration that
-    /// would otherwise still start.</summary>
+    /// <summary>Skips a migration (a job that services wait for): an old one often fails on a newer schema, or reverts
+    /// it. It runs if its revision failed, as it may never have run, or if it replaces a pending version.</summary>
     public bool IsSkippedJob(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
         && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !HasPendingVersion(recorded);
 
@@ -48,7 +48,6 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             && !ServiceOptions.Schedule.IsSet(recorded);
     }
 
-    /// <summary>The file's current version, by name.</summary>
     public TaskFile? Current(RecordedFile file) => Named(file.Name, file.IsSecret);
 
     /// <returns>the recorded version; null if a user has removed it</returns>
@@ -77,7 +76,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             Labels = labels,
             Template = spec.Template with
             {
-                Networks = [.. spec.Template.Networks.Select(one => one with { Network = ResolveNetwork(one.Network) })],
+                Networks =
+                    [.. spec.Template.Networks.Select(one => one with { Network = ResolveNetwork(one.Network) })],
                 ForceUpdate = (current?.Spec ?? spec).Template.ForceUpdate,
             },
         };
@@ -104,13 +104,17 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     {
         var awaited = ServiceOptions.DependsOn.Of(spec);
         var kept = awaited.RemoveAll(after => after.Condition == StartCondition.Completed
-            && !(state.ServiceNamed(after.Service) is { } job && StartGate.HasReached(state, job, after.Condition))
-            && revision.Services.Any(service => service.Spec.Name == after.Service && IsSkipped(service.Spec)));
+            && !HasCompleted(after.Service) && IsSkippedByName(after.Service));
         if (kept.Length == awaited.Length)
             return spec.Labels;
         var label = ServiceOptions.DependsOn.Label;
         var text = string.Join(',', kept.Select(after => $"{after.Service}:{StartOrder.NameOf(after.Condition)}"));
         return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, text);
+
+        bool HasCompleted(string name) =>
+            state.ServiceNamed(name) is { } job && StartGate.HasReached(state, job, StartCondition.Completed);
+
+        bool IsSkippedByName(string name) => revision.Services.Any(job => job.Spec.Name == name && IsSkipped(job.Spec));
     }
 
     /// <returns>the name if the network does not exist, so that a refusal names it</returns>

@@ -64,6 +64,7 @@ internal static class TaskTargets
     private static bool Runs(ServiceTask task, string container) =>
         task.Status.Containers.Any(one => one.Name == container && one.State == PodContainerState.Running);
 
+    /// <summary>Tries exact names first: a task, a service, a slot or node, an ordinal; then an ID prefix.</summary>
     private static IEnumerable<ServiceTask> Candidates(StateSnapshot state, string text)
     {
         if (state.Tasks.GetValueOrDefault(text[(text.LastIndexOf('.') + 1)..]) is { } exact
@@ -71,6 +72,7 @@ internal static class TaskTargets
             return [exact];
         if ((state.ServiceNamed(text) ?? state.Services.GetValueOrDefault(text)) is { } named)
             return state.TasksOf(named.Id).Values;
+        // Service names and host names may contain dots, so each dot may be the separator.
         for (var dot = text.LastIndexOf('.'); dot > 0; dot = text.LastIndexOf('.', dot - 1))
         {
             var suffix = text[(dot + 1)..];
@@ -86,7 +88,7 @@ internal static class TaskTargets
             : throw ApiException.Missing($"service or task {text} not found");
     }
 
-    /// <returns>null unless the text is the name or host name of a service with ordinals, and an ordinal</returns>
+    /// <summary>Resolves a StatefulSet's pod name, such as <c>db-0</c> for slot 1; null for any other text.</summary>
     private static IEnumerable<ServiceTask>? WithOrdinal(StateSnapshot state, string text)
     {
         var dash = text.LastIndexOf('-');

@@ -41,7 +41,7 @@ internal sealed class BackupStep(
                 return await Send(null, null, ct);
             if (run.IsCluster)
                 return await Send(WriteClusterAsync, null, ct);
-            // A database dump. With UndoSettings, it saves the data before a restore overwrites it, and may fail.
+            // A database dump. One with UndoSettings is a safety copy before a restore, and its failure is tolerated.
             var dump = DumpOf(call.UndoSettings ?? run.Settings);
             return dump.WithErrorOutput(await Send(dump.ExportAsync, null, ct));
         }

@@ -36,13 +36,13 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         return string.Join("; ", failures);
     }
 
-    /// <param name="kept">the remaining snapshots of the cluster state</param>
+    /// <param name="kept">the cluster state's remaining snapshots, each tagged with the images that it needs</param>
     /// <returns>a warning; empty on success</returns>
     public async Task<string> PruneAsync(IEnumerable<ResticSnapshot> kept, CancellationToken ct)
     {
         var owned = kept.Where(_owners.IsOwn).ToList();
         if (owned.Exists(one => one.Tags.Length >= ResticSnapshot.MaxTags))
-            return ""; // the listing omits some of its images
+            return ""; // a listing truncates tags, so some needed images are unknown
         var result = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
         var unneeded = result.Snapshots.Where(
             image => _owners.IsOwn(image) && !owned.Exists(one => image.Tags.All(one.Tags.Contains))).ToList();

@@ -22,10 +22,7 @@ internal static class AssignedNetworks
         ];
     }
 
-    /// <summary>
-    /// Unless the user enabled IPv6, only tasks with published ports get an IPv6 address, because the engine is slow to
-    /// assign one.
-    /// </summary>
+    /// <summary>The engine assigns IPv6 slowly, so a task gets it only for published ports or on request.</summary>
     private static AssignedNetwork? Of(
         ServiceTask task, NetworkAttachment joined, bool publishes, StateSnapshot state)
     {

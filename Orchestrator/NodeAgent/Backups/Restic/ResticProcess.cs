@@ -5,7 +5,6 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
-/// <summary>One call of restic.</summary>
 /// <param name="Read">consumes standard output to its end</param>
 internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationToken, Task> Read)
 {
@@ -173,7 +172,7 @@ internal sealed class ResticProcess(
         {
             if (ResticOutput.Parse(raw) is { Item: not null } error && vanished?.Explains(error) == true)
                 return;
-            hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal);
+            hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal); // the JSON field that names a file
             foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))
             {
                 var permanent = ResticOutput.PermanentError(line);

@@ -22,7 +22,7 @@ internal static class ForwardingHeaders
         // A request without a route is from the service mesh, where the caller may be a reverse proxy itself.
         var isTrusted = exchange.IsFromTrustedProxy || exchange.Route is null;
         var headers = exchange.Http.Request.Headers;
-        List<string>? forged = null;
+        List<string>? forged = null; // the first letter is tested only to skip most headers cheaply
         foreach (var (name, _) in headers)
             if (name is ['x' or 'X' or 'f' or 'F' or 'p' or 'P', ..] && IsForged(name, isTrusted))
                 (forged ??= []).Add(name);
@@ -83,7 +83,8 @@ internal static class ForwardingHeaders
         var normalized = name.Replace('_', '-');
         if (StartsWith("X-Swarmnet-Caller") || Is("Proxy"))
             return true;
-        return (StartsWith("X-Forwarded-") || Is(RealIp) || Is("Forwarded")) && (!isTrusted || normalized != name);
+        var hasUnderscore = normalized != name;
+        return (StartsWith("X-Forwarded-") || Is(RealIp) || Is("Forwarded")) && (!isTrusted || hasUnderscore);
 
         bool Is(string other) => normalized.Equals(other, StringComparison.OrdinalIgnoreCase);
 

@@ -73,7 +73,6 @@ internal sealed class Conntrack(NetworkPrograms programs, string netns)
     }
 }
 
-/// <summary>An entry of the connection tracking table.</summary>
 /// <param name="State">the TCP state; empty for other protocols</param>
 /// <param name="Destination">the address that the client sent to</param>
 /// <param name="Port">the port that the client sent to; 0 for protocols without ports</param>
@@ -87,7 +86,6 @@ internal sealed record Flow(
 
     internal bool HasPorts => Port != 0;
 
-    /// <summary>The destination after NAT.</summary>
     internal IPAddress Server => ReplySource.Address;
 
     /// <param name="line"><c>tcp 6 29 SYN_SENT src=CLIENT dst=… sport=… dport=… src=SERVER dst=… …</c></param>

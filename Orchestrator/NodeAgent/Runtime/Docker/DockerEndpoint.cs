@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Where an engine listens: <c>unix:///path</c>. Anything else is refused with a clear message.</summary>
+/// <summary>A Docker engine's address. Only <c>unix:///path</c> is supported.</summary>
 public sealed record DockerEndpoint
 {
     public const string Default = "unix:///var/run/docker.sock";

@@ -1,8 +1,8 @@
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Copies of pushed images outside the engine. <c>docker system prune -a</c> spares only the images of running
-/// containers, so it would remove the image of a scheduled job from all nodes.
+/// Archives of the images that were pushed to nodes instead of a registry. <c>docker system prune -a</c> spares only
+/// the images of running containers, so it would remove the image of a scheduled job from all nodes.
 /// </summary>
 internal sealed class SavedImages(EngineImages engine, string directory)
 {

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>One line of a log file, in the CRI format that <see cref="TaskLogWriter"/> writes.</summary>
+/// <summary>A log line in the CRI format, <c>TIME stdout F TEXT</c>: F marks a full line, P a partial one.</summary>
 internal static class ProcessLogLine
 {
     internal static ReadOnlySpan<byte> Label(LogStream stream) => stream switch
@@ -12,21 +12,22 @@ internal static class ProcessLogLine
         LogStream.System => " system "u8,
     };
 
-    /// <returns>null for a torn line</returns>
+    /// <returns>null for a line that was not written completely</returns>
     internal static LogLine? Parse(TaskId task, ReadOnlySpan<byte> line)
     {
         var end = line.IndexOf((byte)' ');
-        if (end < 0 || line.Length < end + 10)
+        var (flagAt, textAt) = (end + " stdout ".Length, end + " stdout F ".Length); // all streams have six letters
+        if (end < 0 || line.Length < textAt)
             return null;
         if (TimeField.Read(Encoding.ASCII.GetString(line[..end])) is not { } time)
             return null;
-        var isFull = line[end + 8] == (byte)'F';
+        var isFull = line[flagAt] == (byte)'F';
         return new LogLine
         {
             TaskId = task,
             Stream = StreamOf(line[(end + 1)..]),
             Timestamp = time,
-            Text = isFull ? (byte[])[.. line[(end + 10)..], (byte)'\n'] : line[(end + 10)..].ToArray(),
+            Text = isFull ? (byte[])[.. line[textAt..], (byte)'\n'] : line[textAt..].ToArray(),
         };
     }
 

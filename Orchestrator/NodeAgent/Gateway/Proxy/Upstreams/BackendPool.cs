@@ -8,11 +8,11 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 /// <param name="Affinity">equal values prefer the same task; null for none</param>
 internal readonly record struct BackendQuery(bool NeedsInferredPort, List<Backend>? Tried, ulong? Affinity, long Now)
 {
-    /// <summary>Accepts a task that is ejected for errors, which another client may have caused.</summary>
+    /// <summary>A sticky session accepts a task that is ejected for errors, which may be another client's.</summary>
     public bool HasSession { get; init; }
 }
 
-/// <summary>Ready tasks. Chooses the revision by weight, then the less busy of two random tasks.</summary>
+/// <summary>Balances over ready tasks: canary or stable by weight, then the less busy of two random tasks.</summary>
 internal sealed class BackendPool
 {
     /// <summary>Random draws before a scan for an eligible task.</summary>
