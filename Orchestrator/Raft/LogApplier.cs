@@ -3,12 +3,11 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// Applies committed entries to the state machine, completes their proposals, and takes snapshots to compact the log.
-/// Not thread-safe: only the Raft node's event loop calls it.
-/// </summary>
+/// <summary>Applies committed entries to the state machine, completes their proposals, and takes snapshots.</summary>
+/// <remarks>Not thread-safe: only the Raft node's event loop calls it.</remarks>
 internal sealed class LogApplier(
-    NodeLoopContext context, LeadershipTracker leadership, OutstandingProposals proposals, OutstandingChanges membershipChanges)
+    NodeLoopContext context, LeadershipTracker leadership, OutstandingProposals proposals,
+    OutstandingChanges membershipChanges)
 {
     private readonly SnapshotTaker _snapshots = new(context.Options, context.Disk);
     private AppliedState _applied = context.Start;

@@ -7,10 +7,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>
-/// A command's only access to the host. The web UI runs commands inside the daemon, so the default of every member
-/// must deny access to files, environment and programs.
-/// </summary>
+/// <summary>A command's only access to the host.</summary>
+/// <remarks>The web UI runs commands in the daemon, so each default must deny files, variables and programs.</remarks>
 public sealed record CliContext
 {
     /// <summary>Standard output, for data.</summary>

@@ -4,10 +4,8 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands;
 
-/// <summary>
-/// One namespace of a command that covers all of them. Such a command sends its requests to each namespace, so the
-/// managers authorize them as usual, and version 0.3 gives complete results too.
-/// </summary>
+/// <summary>One namespace of a command that covers all of them.</summary>
+/// <remarks>Each gets its own requests, so managers authorize them as usual, and version 0.3 works too.</remarks>
 /// <param name="Run">the command in this namespace</param>
 /// <param name="IsCurrent">whether this is the user's selected namespace</param>
 internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent)

@@ -13,7 +13,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     private IReadOnlyList<ObservedService> _last = [];
     private DeploymentStatusDto? _status;
 
-    /// <summary>If set, the leader decides the outcome, and the services are observed only for the output.</summary>
+    /// <summary>The stack revision that the leader deploys and judges; null if this client judges instead.</summary>
     public ulong? Revision { get; init; }
 
     /// <summary>The wait has ended, but the deployment continues after the promotion of its canaries.</summary>
@@ -66,10 +66,10 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
                 .Select(pair => Evaluate(seen[pair.Key], pair.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
-            if (_status is null ? _last.Any(service => service.HasFailed) : _status.State == DeploymentStatusDto.Failed)
-                throw Failed();
             if (_status is null)
-                return _last.All(service => service.IsConverged);
+                return _last.Any(service => service.HasFailed) ? throw Failed() : _last.All(item => item.IsConverged);
+            if (_status.State == DeploymentStatusDto.Failed)
+                throw Failed();
             ServiceUpdateCalls.Warn(run, _status.Warnings);
             return _status.State != DeploymentStatusDto.Running;
         }

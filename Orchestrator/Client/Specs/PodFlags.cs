@@ -64,7 +64,7 @@ internal static class PodFlags
             $"Its containers: {string.Join(", ", spec.PodContainers().Select(item => item.Name).Prepend(main))}");
     }
 
-    /// <summary>Exchanges a pod container with the main container. A second call undoes that.</summary>
+    /// <summary>Swaps it with the main container, so that container flags apply to it. A second call undoes.</summary>
     public static void Swap(ServiceSpecDto spec, PodContainerDto container)
     {
         var task = spec.Task();

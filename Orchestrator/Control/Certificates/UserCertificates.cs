@@ -30,14 +30,17 @@ public static class UserCertificates
         if (mode != TlsMode.Off && HostsOfOtherServices(state, spec).Union(hosts).Count() > MaxHosts)
             return $"a namespace can have at most {MaxHosts} hosts with certificates: remove some, or use a wildcard";
         var files = FilesOf(state, spec);
-        return FilesProblem(files, hosts, now ?? state.Events.NewestAt, allowsNoKey: false)
-            ?? hosts.Select(host => CertificateSources.Of(state, spec, host) switch
-            {
-                CertificateSource.Acme =>
-                    CertificateSources.AcmeRefusal(CertificateSources.SettingsOf(state), host, spec.Namespace),
-                CertificateSource.Secret => Find(files, host).Problem,
-                _ => null,
-            }).FirstOrDefault(problem => problem is not null);
+        return FilesProblem(files, files, hosts, now ?? state.Events.NewestAt, allowsNoKey: false)
+            ?? UnusedFileProblem(files, hosts)
+            ?? FirstProblem(hosts.Select(HostProblem));
+
+        string? HostProblem(string host) => CertificateSources.Of(state, spec, host) switch
+        {
+            CertificateSource.Acme =>
+                CertificateSources.AcmeRefusal(CertificateSources.SettingsOf(state), host, spec.Namespace),
+            CertificateSource.Secret => Find(files, host).Problem,
+            _ => null,
+        };
     }
 
     /// <summary>Checks the next version of a secret against the services that take a certificate from it.</summary>
@@ -54,10 +57,8 @@ public static class UserCertificates
             string[] hosts = [.. CertificateSources.HostsOf(service.Spec)];
             // A chain and a key in two secrets cannot change at once. The previous pair is served in between.
             var isPartial = after.Length > 1 && (bundle.Keys.IsEmpty || bundle.Certificates.IsEmpty);
-            var problem = FilesProblem(after, hosts, now, isPartial, IsRotated)
-                ?? hosts.Where(host => Covers(before, host) && !Covers(after, host))
-                    .Select(host => $"the new certificate is not valid for {host}").FirstOrDefault()
-                ?? (after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null);
+            var problem = FilesProblem([.. after.Where(IsRotated)], after, hosts, now, allowsNoKey: isPartial)
+                ?? LossProblem(before, after, hosts);
             if (problem is not null && hosts.Length > 0)
                 return $"service {service.Spec.Name} takes a certificate from this secret: {problem}";
         }
@@ -97,49 +98,58 @@ public static class UserCertificates
                 ? new(null, $"the chain in secret {file.Name} is larger than {MaxChainCharacters / 1024} KiB")
                 : new(issued with { Origin = file.Name }, null);
         }
-        return new(null, candidates is [var first, ..]
-            ? KeyProblem(files, first.Secret)
-            : files.Select(ReadProblem).FirstOrDefault(problem => problem is not null)
-                ?? CertificateSources.WildcardProblem(host));
+        if (candidates is [var first, ..])
+            return new(null, KeyProblem(files, first.Secret));
+        return new(null, FirstProblem(files.Select(ReadProblem)) ?? CertificateSources.WildcardProblem(host));
     }
 
-    /// <summary>Checks that each file is readable, matches a host, is within its validity, and has a key.</summary>
-    /// <param name="isChecked">selects the rotated file, and skips the final checks of the files as a whole</param>
+    /// <summary>Checks the <paramref name="examined"/> files. Their keys may be in any of the files.</summary>
     private static string? FilesProblem(
-        NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey,
-        Func<NamedBundle, bool>? isChecked = null)
+        NamedBundle[] examined, NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey) =>
+        FirstProblem(examined.Select(ReadProblem))
+        ?? FirstProblem(examined.Select(file => CertificateProblem(file, files, hosts, now, allowsNoKey)));
+
+    /// <summary>Checks that a readable file's certificates match a host, are valid now, and have a key.</summary>
+    private static string? CertificateProblem(
+        NamedBundle file, NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey)
     {
-        var examined = files.Where(isChecked ?? (_ => true)).ToArray();
-        if (examined.Select(ReadProblem).FirstOrDefault(problem => problem is not null) is { } unreadable)
-            return unreadable;
-        var used = new List<PemCertificate>();
-        foreach (var file in examined)
+        var leaves = hosts.SelectMany(host => LeavesOf(file, host)).Distinct().ToArray();
+        var names = file.Bundle!.Certificates.SelectMany(cert => cert.Names).Distinct().Take(5).ToArray();
+        if (leaves.Length == 0 && names.Length > 0)
+            return $"the certificate in secret {file.Name} is for {string.Join(", ", names)}, which matches none "
+                + "of the service's domains";
+        var isTimeKnown = now > DateTimeOffset.UnixEpoch;
+        foreach (var leaf in leaves)
         {
-            var leaves = hosts.SelectMany(host => LeavesOf(file, host)).Distinct().ToArray();
-            var names = file.Bundle!.Certificates.SelectMany(cert => cert.Names).Distinct().Take(5).ToArray();
-            if (leaves.Length == 0 && names.Length > 0)
-                return $"the certificate in secret {file.Name} is for {string.Join(", ", names)}, which matches none "
-                    + "of the service's domains";
-            foreach (var leaf in leaves)
-            {
-                if (leaf.NotAfter <= now)
-                    return $"the certificate in secret {file.Name} expired on {Text(leaf.NotAfter)}";
-                if (leaf.NotBefore > now + TimeSpan.FromMinutes(5) && now > DateTimeOffset.UnixEpoch)
-                    return $"the certificate in secret {file.Name} is not valid before {Text(leaf.NotBefore)}";
-                if (!allowsNoKey && KeyOf(files, leaf) is null)
-                    return KeyProblem(files, file);
-            }
-            used.AddRange(leaves);
+            if (leaf.NotAfter <= now)
+                return $"the certificate in secret {file.Name} expired on {Text(leaf.NotAfter)}";
+            if (leaf.NotBefore > now + TimeSpan.FromMinutes(5) && isTimeKnown)
+                return $"the certificate in secret {file.Name} is not valid before {Text(leaf.NotBefore)}";
+            if (!allowsNoKey && KeyOf(files, leaf) is null)
+                return KeyProblem(files, file);
         }
-        if (isChecked is not null || files.Length == 0)
-            return null;
-        if (used.Count == 0)
+        return null;
+    }
+
+    /// <summary>Some certificate must cover a host, and a file with only keys must match such a certificate.</summary>
+    private static string? UnusedFileProblem(NamedBundle[] files, string[] hosts)
+    {
+        var used = files.SelectMany(file => hosts.SelectMany(host => LeavesOf(file, host))).ToArray();
+        if (files.Length > 0 && used.Length == 0)
             return $"secret {files[0].Name} has no certificate with a DNS name among its subject alternative names: "
                 + "add the server's certificate with another --domain-certificate";
         return files.Where(file => file.Bundle!.Certificates.IsEmpty
                 && !file.Bundle.Keys.Any(key => used.Any(leaf => leaf.PublicKey == key.PublicKey)))
             .Select(file => $"the private key in secret {file.Name} matches none of the certificates").FirstOrDefault();
     }
+
+    /// <summary>A rotation must not take away a host's certificate, or the last private key.</summary>
+    private static string? LossProblem(NamedBundle[] before, NamedBundle[] after, string[] hosts) =>
+        hosts.FirstOrDefault(name => Covers(before, name) && !Covers(after, name)) is { } host
+            ? $"the new certificate is not valid for {host}"
+            : after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null;
+
+    private static string? FirstProblem(IEnumerable<string?> problems) => problems.OfType<string>().FirstOrDefault();
 
     private static string? ReadProblem(NamedBundle file) => file.Bundle switch
     {

@@ -4,10 +4,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Resolves a volume name for <c>docker run -v</c>. A copy is the named volume on one node. A name has one bound copy
-/// (like a bound local PersistentVolume), or independent per-node copies. A replaced copy is stale, not active. Pure.
-/// </summary>
+/// <summary>Resolves a volume name for <c>docker run -v</c> to a copy: the volume's data on one node. Pure.</summary>
+/// <remarks>A name has one bound copy (like a bound local PersistentVolume), or independent per-node copies. A copy is
+/// active until it is replaced, and then stale.</remarks>
 public static class CurrentCopies
 {
     /// <summary>The bound copy, or else the per-node copies; empty if the cluster does not track the name.</summary>
@@ -28,22 +27,25 @@ public static class CurrentCopies
         var restoreWait = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
         if (Array.Find(copies, copy => copy.IsActive && copy.NodeId == node) is { } own)
             return unchanged with { EngineName = own.EngineName, Refusal = restoreWait ?? RefusalFor(state, own) };
+        return unchanged with { Refusal = RefusalWithoutCopy(state, node, name, copies, restoreWait) };
+    }
+
+    /// <returns>why a node without an active copy must not mount the name; empty if it may</returns>
+    private static string RefusalWithoutCopy(
+        StateSnapshot state, NodeId node, string name, Volume[] copies, string? restoreWait)
+    {
         var wouldMountStaleCopy = copies.Any(copy => copy.NodeId == node && copy.EngineName == name);
         var isUserVolume = state.Node(node)?.Description.Volumes?.Find(name) is { Id.Length: 0, Identity: null };
         if (!wouldMountStaleCopy && isUserVolume)
-            return unchanged; // created through Docker: not a copy, although it has the same name
-        // The engine would create an empty volume, although an unreported node may have the data.
+            return ""; // created through Docker: not a copy, although it has the same name
         if (copies.Length == 0)
-            return unchanged with { Refusal = restoreWait ?? "" };
-        var current = Of(state, name);
-        if (!wouldMountStaleCopy && current is [{ IsPerNode: true }, ..])
-            return unchanged;
-        return unchanged with
+            return restoreWait ?? ""; // the engine would create it empty, but an unreported node may have the data
+        return Of(state, name) switch
         {
-            Refusal = current is [var first, ..]
-                ? $"the current copy of volume {name} is on node {first.Hostname}"
-                : $"volume {name} has no current copy: start its service, or return to a stale copy with "
-                    + $"swarmnet volume reset --node {copies[0].Hostname} {EngineNames.Arguments(name)}",
+            [{ IsPerNode: true }, ..] when !wouldMountStaleCopy => "", // each node may have its own
+            [var first, ..] => $"the current copy of volume {name} is on node {first.Hostname}",
+            _ => $"volume {name} has no current copy: start its service, or return to a stale copy with "
+                + $"swarmnet volume reset --node {copies[0].Hostname} {EngineNames.Arguments(name)}",
         };
     }
 
@@ -57,7 +59,7 @@ public static class CurrentCopies
 
     private static string RefusalFor(StateSnapshot state, Volume copy)
     {
-        if (copy.Hold is { StopsTasks: true } or { IsLoading: true })
+        if (copy.Hold is { StopsTasks: true } or { IsLoading: true }) // locked by an operation, such as a move
             return $"{VolumeHolds.ReasonOf(copy)}: try again when that has finished";
         var inventory = state.Node(copy.NodeId)?.Description.Volumes;
         var (reference, found) = (VolumeReference.To(copy), inventory?.Find(copy.EngineName));

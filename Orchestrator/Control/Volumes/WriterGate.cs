@@ -7,10 +7,8 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Delays the start of the single writer of a volume or host path (a mount's source) while a predecessor may still
-/// run. That is an earlier task of its slot (replica number), or a writer of an overlapping source whose slot or
-/// service was removed, in any namespace, since all share the host's paths. The task of an exclusive one-off job
-/// (<c>exec --new</c>) counts too.
+/// Keeps a source (a volume or host path) to one writer: a task does not start while a predecessor may still run.
+/// A predecessor is an earlier task of the same slot (replica number), or an outside writer of an overlapping source.
 /// </summary>
 public sealed class WriterGate
 {
@@ -25,26 +23,23 @@ public sealed class WriterGate
         _state = state;
         _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
         var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray(); // not being shut down
-        var slots = active.Select(task => task.SlotKey).ToHashSet();
-        _removedBySource = tasks.Where(task => !slots.Contains(task.SlotKey))
-            .Concat(TasksOfRemovedServices(state.Unscoped))
-            .Concat(tasks.Take(1).SelectMany(task => TasksOfExclusiveOneOffs(state, task.ServiceId)))
-            .Where(MayRun).SelectMany(SourcesOf, (task, source) => (task, source))
+        _removedBySource = OutsideWriters(state, tasks, active)
+            .SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
-        _sourcesInUse = _removedBySource.Count == 0
-            ? []
-            : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
+        var running = active.Where(task => task.Status.State == TaskState.Running);
+        _sourcesInUse = _removedBySource.Count == 0 ? [] : [.. running.SelectMany(SourcesOf)];
     }
 
-    /// <summary>
-    /// If any predecessor is possible, the task is blocked until it is Ready (prepared, but not started) on a live
-    /// node. Only then are its node and sources known, and a predecessor's lost node may return in the meantime.
-    /// </summary>
     /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it</param>
-    public bool Blocks(ServiceTask task, ServiceTask? awaited = null) =>
-        (_liveBySlot.Contains(task.SlotKey) || _removedBySource.Count > 0)
-        && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task)
-            || PredecessorOf(task, awaited) is not null);
+    public bool Blocks(ServiceTask task, ServiceTask? awaited = null)
+    {
+        if (!_liveBySlot.Contains(task.SlotKey) && _removedBySource.Count == 0)
+            return false;
+        // The task's node and sources are known only once it is Ready (prepared, but not started) on a live node.
+        // Until then, a predecessor's lost node may also return.
+        var isUnprepared = task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task);
+        return isUnprepared || PredecessorOf(task, awaited) is not null;
+    }
 
     /// <summary>The tasks that may write to the mount's source, which must not contain a template.</summary>
     public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string ns, Mount mount)
@@ -57,31 +52,41 @@ public sealed class WriterGate
 
     /// <returns>null if none may still run: on a reachable node, or unfenced on an unreachable one</returns>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
-        .Where(old => old.Id != task.Id && old.Id != awaited?.Id)
-        .Concat(
-            from source in SourcesOf(task)
-            from writers in _removedBySource
-            where MountSources.Overlap(source, writers.Key)
-            from old in writers
-            where Conflicts(task, old, _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
-            select old)
+        .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
         .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayStillRun(_state, old));
 
-    /// <summary>
-    /// Writers of different services on one node always conflict. Otherwise there are two exceptions, without which one
-    /// hung engine would block a service on all nodes: the service already runs other writers of the source
-    /// (<paramref name="isShared"/>), or both tasks belong to global services, which have one writer per node.
-    /// </summary>
+    private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task) =>
+        from source in SourcesOf(task)
+        from writers in _removedBySource
+        where MountSources.Overlap(source, writers.Key)
+        from old in writers
+        where Conflicts(task, old, isShared: _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
+        select old;
+
+    /// <summary>Without the exceptions below, one hung engine would block a service on all nodes.</summary>
+    /// <param name="isShared">the service already runs other writers of the source</param>
     private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared)
     {
         if (old.ServiceId == task.ServiceId)
             return !isShared;
-        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null;
-        return (old.NodeId ?? old.PinnedNode) == task.NodeId || (!isShared && !areBothGlobal);
+        var isSameNode = (old.NodeId ?? old.PinnedNode) == task.NodeId;
+        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null; // one writer per node
+        return isSameNode || (!isShared && !areBothGlobal);
     }
 
     /// <summary>Allowed to start, and not ended. Even a removed service's pending task may still be placed.</summary>
     public static bool MayRun(ServiceTask task) => task.MayStart && !task.Status.State.IsTerminal();
+
+    /// <summary>The live tasks of removed slots, removed services, and exclusive jobs (<c>exec --new</c>).</summary>
+    private static IEnumerable<ServiceTask> OutsideWriters(
+        StateSnapshot state, ImmutableArray<ServiceTask> tasks, ServiceTask[] active)
+    {
+        var slots = active.Select(task => task.SlotKey).ToHashSet();
+        return tasks.Where(task => !slots.Contains(task.SlotKey))
+            .Concat(TasksOfRemovedServices(state.Unscoped)) // all namespaces share the host's paths
+            .Concat(tasks.Take(1).SelectMany(task => TasksOfExclusiveOneOffs(state, task.ServiceId)))
+            .Where(MayRun);
+    }
 
     private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
         state.ByService.Count == state.Services.Count

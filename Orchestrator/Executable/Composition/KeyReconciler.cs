@@ -47,8 +47,8 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             var roots = CaRotations.RootsOf(cluster);
             if (!HasStored(roots))
             {
-                // Successions lists the CA rotations. A new log key writes snapshots without the old CA's private key,
-                // from which this manager can also update nodes that missed the rotation, even without a quorum.
+                // After a CA rotation (a succession), a new log key forces a snapshot without the old CA's private key.
+                // With that snapshot, this manager can update nodes that missed the rotation, even without a quorum.
                 if (!cluster.Successions.IsEmpty)
                     await ReplaceLogKeyAsync(ct);
                 _roots = [.. roots];

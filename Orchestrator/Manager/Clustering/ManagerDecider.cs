@@ -6,11 +6,10 @@ namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Reconciles the Raft membership: one voter for each node with the manager role, and no others.</summary>
 /// <remarks>
-/// No step leaves fewer reachable voters than the new quorum. A forced demotion needs no exception: removing an
-/// unreachable voter never reduces fault tolerance (the quorum shrinks or stays), and a removal that leaves too few
-/// could not be committed anyway, because it needs the remaining voters. So force changes only the desired role. A
-/// blocked step runs once the unreachable voters return or are removed. An unreachable learner does not affect quorum.
-/// It stays until its node is demoted or removed, or rejoins as another member.
+/// No step leaves fewer reachable voters than the new quorum: it waits until unreachable voters return or are removed.
+/// This holds for a forced demotion too, which changes only the desired role: such a removal could not be committed,
+/// and removing an unreachable voter never reduces fault tolerance. An unreachable learner does not affect the quorum,
+/// so it stays until its node is demoted or removed, or rejoins as another member.
 /// </remarks>
 internal static class ManagerDecider
 {

@@ -9,7 +9,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Handles node joins, certificate renewals and leaves. Unrelated to admission plugins.</summary>
+/// <summary>Handles the joins, certificate renewals and leaves of nodes.</summary>
 internal sealed partial class Admission(DispatchingContext context, NodeWriter nodes, ILogger logger)
 {
     private const int MaxHostnameLength = 253;
@@ -68,10 +68,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         throw Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's settings keep changing: try again");
     }
 
-    /// <summary>
-    /// Issues a node's next certificate, for its current role. A demoted manager keeps the manager role until it has
-    /// left the Raft group, because it needs that certificate to take part in its own removal.
-    /// </summary>
+    /// <summary>Issues a node's next certificate, for its current role.</summary>
     /// <exception cref="RefusedException">with a message for the host's user</exception>
     /// <exception cref="ProposalException">the read barrier failed</exception>
     public async Task<JoinResponse> RenewAsync(PeerIdentity peer, RenewRequest request, CancellationToken ct)
@@ -172,6 +169,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private Cluster Cluster() => context.Store.Current.Cluster
         ?? throw Refused(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
 
+    /// <summary>A demoted manager needs its manager certificate to take part in its own removal from Raft.</summary>
     private NodeRole? RoleOf(NodeId id) =>
         context.IsMember(id) ? NodeRole.Manager : context.Store.Current.Node(id)?.Spec.Role;
 

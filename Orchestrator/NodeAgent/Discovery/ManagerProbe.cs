@@ -31,10 +31,8 @@ internal sealed class ManagerProbe(TimeProvider time)
             ?? throw new PeerException(PeerProblem.NotAManager, $"the server at {address} is not a manager");
     }
 
-    /// <summary>
-    /// The leader's advertised address. Nodes keep this one instead of the discovered address, which may be a TCP
-    /// relay: the managers would take the relay's address for the node's, and send its network traffic there.
-    /// </summary>
+    /// <summary>The leader's advertised address, which nodes keep instead of the discovered one.</summary>
+    /// <remarks>That may be a TCP relay, which managers would take for the node, and send its traffic to.</remarks>
     public Task<string> LeaderAsync(string address, ClusterConnector connector, CancellationToken ct) =>
         WithTimeoutAsync($"the manager at {address} knows no leader", async limited =>
         {

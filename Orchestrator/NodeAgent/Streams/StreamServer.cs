@@ -9,10 +9,8 @@ namespace Orchestrator.NodeAgent.Streams;
 /// <summary>Serves a stream after its request was accepted. Returning closes the stream for writing.</summary>
 internal delegate Task StreamHandler(NodeStream stream, CancellationToken ct);
 
-/// <summary>
-/// Connects to the managers that request a stream from this node (an invitation), and runs a handler on each stream.
-/// Streams belong to the agent and not to its session, so they outlive a change of leader.
-/// </summary>
+/// <summary>Connects to each manager that requests a stream (an invitation), and runs a handler on it.</summary>
+/// <remarks>Streams belong to the agent and not to its session, so they outlive a change of leader.</remarks>
 /// <param name="handlerFor">returns null for a request that this agent cannot serve</param>
 internal sealed partial class StreamServer(AgentContext agent, Func<StreamRequest, StreamHandler?> handlerFor)
 {

@@ -57,14 +57,16 @@ internal static class RolloutCommands
         var names = KubeName.Parse(run.Arguments);
         if (names.Count == 0 && !acceptsKind)
             throw CliException.Usage("a name must follow the kind", null, $"Write it like {run.Arguments[0]}/web.");
-        var kinds = (names.Count > 0 ? names.Select(name => name.Kind)
-            : run.Arguments[0].Split(',').Select(KubeKind.Parse)).ToList();
+        var kinds = names.Count > 0
+            ? names.Select(name => name.Kind).ToList()
+            : run.Arguments[0].Split(',').Select(KubeKind.Parse).ToList();
         if (kinds.Find(kind => kind.Name is not ("Deployment" or "StatefulSet" or "DaemonSet")) is { } other)
             throw CliException.Usage($"{other.Plural} have no rollouts: use a deployment, statefulset or daemonset");
         var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
-        var workloads = (names.Count > 0 ? names.Select(name => KubeWorkload.Find(services, name)).Distinct()
-            : services.Select(service => new KubeWorkload(service)).Where(item => kinds.Contains(item.Name.Kind))
-                .OrderBy(item => item.Name.Name, StringComparer.Ordinal)).ToList();
+        var allOfKinds = services.Select(service => new KubeWorkload(service))
+            .Where(item => kinds.Contains(item.Name.Kind)).OrderBy(item => item.Name.Name, StringComparer.Ordinal);
+        var named = names.Select(name => KubeWorkload.Find(services, name)).Distinct();
+        var workloads = names.Count > 0 ? named.ToList() : allOfKinds.ToList();
         if (workloads.Count == 0)
             run.Error.WriteLine("No resources found");
         foreach (var workload in workloads)
@@ -122,7 +124,7 @@ internal static class RolloutCommands
         return ExitCode.Ok;
     }
 
-    /// <summary>The ids in a revision may be those of versions that have since been rotated.</summary>
+    /// <summary>Secret or config IDs by name. A revision's own IDs may be outdated after a rotation.</summary>
     private static async Task<Dictionary<string, string>> CurrentIdsAsync(
         Invocation run, ArgumentKind kind, List<string> names, CancellationToken ct)
     {
@@ -133,7 +135,7 @@ internal static class RolloutCommands
                 $"Create it again, or choose another revision with {ToRevision}."), StringComparer.Ordinal);
     }
 
-    /// <summary>Skips revisions that changed only the replicas, ports, domains or versions of files.</summary>
+    /// <summary>Skips revisions that changed only the replicas, ports, domains, or secret and config IDs.</summary>
     private static async Task<ServiceSpecDto?> PreviousAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
         if (service.PreviousSpec is { } previous && !HaveSamePods(previous, service.Spec))

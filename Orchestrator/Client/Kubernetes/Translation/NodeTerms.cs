@@ -24,6 +24,7 @@ internal static class NodeTerms
         };
     }
 
+    /// <summary>Kubernetes ORs terms, but constraints are ANDed: only "In" terms on one label can be merged.</summary>
     public static IEnumerable<string> Required(Field selector)
     {
         var terms = selector["nodeSelectorTerms"].Items.Select(RequirementsOf).ToArray();

@@ -2,10 +2,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// A service whose network or volumes this service's tasks share. Each task runs on the node of one of its tasks, and
-/// only as long as that task does.
-/// </summary>
+/// <summary>A service whose network or volumes this service's tasks share.</summary>
+/// <remarks>Each task runs on the node of one of that service's tasks, and only as long as that task does.</remarks>
 /// <param name="Service">name or id</param>
 public sealed record Dependency(string Service)
 {
@@ -24,10 +22,7 @@ public sealed record Dependency(string Service)
     };
 }
 
-/// <summary>
-/// Parses and combines the co-location options <c>swarmnet.network-from=SERVICE</c> and
-/// <c>swarmnet.volumes-from=SERVICE[:ro|:rw],…</c>
-/// </summary>
+/// <summary>Parses <c>swarmnet.network-from=SERVICE</c> and <c>swarmnet.volumes-from=SERVICE[:ro|:rw],…</c></summary>
 public static class Dependencies
 {
     private const int MaxSources = 16;

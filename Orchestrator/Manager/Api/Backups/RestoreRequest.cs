@@ -8,10 +8,8 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>
-/// Parses and authorizes a request to restore volume <c>name</c> from its own backups, or from those of a source
-/// volume. A restore copies files, or runs a command that loads a database dump. See <see cref="RestorePlanner"/>.
-/// </summary>
+/// <summary>Parses and authorizes a request to restore volume <c>name</c> from its own or another's backups.</summary>
+/// <remarks>A restore copies files, or runs a command that loads a dump. See <see cref="RestorePlanner"/>.</remarks>
 internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string name, VolumeRestoreDto dto)
 {
     private readonly string _ns = manager.Namespace;
@@ -32,8 +30,23 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
         // If no service uses the target, a temporary (scratch) service loads the dump. It is cloned from sourceTask.
-        var (now, sourceTask) = (manager.Time.GetUtcNow(), planner.ScratchModel(source));
-        var run = new BackupRun
+        var sourceTask = planner.ScratchModel(source);
+        var run = NewRun(source, writes, command, commandVolume: sourceTask is null ? name : source);
+        BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
+        if (command.IsEmpty)
+            run = WithoutOwnCommand(planner, run, sourceTask);
+        if (sourceTask is null || run.Settings.Command.IsEmpty)
+            return planner.Place(run);
+        manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
+        RequireAccess(source);
+        return planner.InScratchService(run, sourceTask);
+    }
+
+    /// <param name="commandVolume">the command is authorized like an exec in the tasks that mount this volume</param>
+    private BackupRun NewRun(string source, BackupWrites writes, ImmutableArray<string> command, string commandVolume)
+    {
+        var now = manager.Time.GetUtcNow();
+        return new BackupRun
         {
             Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), PhaseStartedAt = now, Namespace = _ns,
             Volume = name, Source = source, Snapshot = BackupRequests.Snapshot(dto.Snapshot),
@@ -42,25 +55,20 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
                 Repository = dto.Repository is null
                     ? writes.Policy.Settings.Repository
                     : writes.Authorize(BackupRequests.Repository(dto.Repository)),
-                Command = command,
-                CommandAccess = command.IsEmpty ? []
-                    : CommandAuthorization.Authorize(manager, state, sourceTask is null ? name : source),
-                MaxDowntime = BackupSettings.DefaultDowntime,
+                Command = command, MaxDowntime = BackupSettings.DefaultDowntime,
+                CommandAccess = command.IsEmpty ? [] : CommandAuthorization.Authorize(manager, state, commandVolume),
             },
         };
-        BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
-        // The volume's backup policy may supply the command that the request lacks. With neither, files are restored.
-        if (command.IsEmpty)
-        {
-            run = planner.WithPolicyCommand(planner.WithSiblingLimits(run, IsForbidden), sourceTask);
-            if (!run.Settings.Command.IsEmpty)
-                CommandAuthorization.Authorize(manager, state, name);
-        }
-        if (sourceTask is null || run.Settings.Command.IsEmpty)
-            return planner.Place(run);
-        manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
-        RequireAccess(source);
-        return planner.InScratchService(run, sourceTask);
+    }
+
+    /// <summary>Uses the backup policy's restore command, if there is one. Otherwise files are restored.</summary>
+    private BackupRun WithoutOwnCommand(RestorePlanner planner, BackupRun run, ServiceTask? sourceTask)
+    {
+        // A snapshot may need the tasks' other volumes (siblings), so those that the caller may not restore are noted.
+        run = planner.WithPolicyCommand(planner.WithSiblingLimits(run, IsForbidden), sourceTask);
+        if (!run.Settings.Command.IsEmpty)
+            CommandAuthorization.Authorize(manager, state, name);
+        return run;
     }
 
     /// <summary>Requires access to the volume's tasks, because they may execute the restored files.</summary>

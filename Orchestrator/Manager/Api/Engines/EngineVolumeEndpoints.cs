@@ -74,19 +74,13 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         // The volumes of unreachable nodes come from their last reports. UnplacedVolume only serves to format them.
         var lastKnown = missing.SelectMany(node => ReportedNames(node.Engine)
             .Select(name => new UnplacedVolume { Name = ListedName(name, node.Engine), Driver = "Host Down" })
-            .Where(volume => filters["dangling"].Count == 0 && Matches(volume)));
-        var listed = placed.Select(volume => volume.Text("Name")).ToHashSet();
-        var unplaced = (view.Manager?.Store.Current.UnplacedVolumes.Values ?? [])
-            .Where(volume => Matches(volume) && !listed.Contains(volume.Name) && ListsUnplaced(filters));
+            .Where(volume => filters["dangling"].Count == 0 && Matches(filters, volume)));
+        var withoutEngine = lastKnown.Concat(UnplacedToList(view, filters, placed));
         await JsonTree.RespondAsync(http, new JsonObject
         {
-            ["Volumes"] = placed.Concat(lastKnown.Concat(unplaced).Select(Write)).ToJson(),
+            ["Volumes"] = placed.Concat(withoutEngine.Select(Write)).ToJson(),
             ["Warnings"] = missing.IsEmpty ? null : missing.Select(node => node.Error).ToJson(),
         });
-
-        bool Matches(UnplacedVolume volume) => filters.Labels("label", volume.Labels)
-            && filters.Any("name", part => volume.Name.Contains(part, StringComparison.Ordinal))
-            && filters.Any("driver", driver => driver == volume.Driver);
 
         // A listed name must identify this volume in the client's next request.
         string ListedName(string name, NodeEngine engine) =>
@@ -95,9 +89,19 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                 : name;
     }
 
-    /// <summary>An unplaced volume is on no node, and counts as dangling.</summary>
-    private static bool ListsUnplaced(ListFilters filters) =>
-        filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", value => value is "true" or "1");
+    private static bool Matches(ListFilters filters, UnplacedVolume volume) => filters.Labels("label", volume.Labels)
+        && filters.Any("name", part => volume.Name.Contains(part, StringComparison.Ordinal))
+        && filters.Any("driver", driver => driver == volume.Driver);
+
+    /// <summary>An unplaced volume matches no node filter, and counts as dangling.</summary>
+    private static IEnumerable<UnplacedVolume> UnplacedToList(
+        EngineView view, ListFilters filters, List<JsonNode> placed)
+    {
+        var listed = placed.Select(volume => volume.Text("Name")).ToHashSet();
+        return (view.Manager?.Store.Current.UnplacedVolumes.Values ?? [])
+            .Where(volume => Matches(filters, volume) && !listed.Contains(volume.Name))
+            .Where(_ => filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", on => on is "true" or "1"));
+    }
 
     /// <summary>The engines by the names of their volumes. A node's last report completes a partial list.</summary>
     private static ILookup<string, NodeEngine> OwnersOf(
@@ -125,46 +129,46 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 
     private static async Task CreateAsync(HttpContext http, EngineView view)
     {
-        var (body, ct) = (await JsonTree.ReadAsync(http), http.RequestAborted);
+        var body = await JsonTree.ReadAsync(http);
         var name = body.Text("Name");
-        if (!view.IsCluster || name.Length == 0 || name.Contains('/'))
+        if (view.IsCluster && name.Length > 0 && !name.Contains('/'))
         {
-            var parts = name.Split('/', 2);
-            body.Set("Name", parts[^1]);
-            var engine = parts is [var node, _] ? view.FilterByNode([node]).Engines[0] : view.Local;
-            await engine.ForwardAsync(http, body: body);
+            var volume = await CreateInClusterAsync(http, view, body);
+            await JsonTree.RespondAsync(http, volume, StatusCodes.Status201Created);
             return;
         }
+        var parts = name.Split('/', 2);
+        body.Set("Name", parts[^1]);
+        var engine = parts is [var node, _] ? view.FilterByNode([node]).Engines[0] : view.Local;
+        await engine.ForwardAsync(http, body: body);
+    }
+
+    /// <summary>Stores an unplaced volume. If the volume exists, it is returned, as on one engine.</summary>
+    private static async Task<JsonNode> CreateInClusterAsync(HttpContext http, EngineView view, JsonObject body)
+    {
+        var (name, manager, ct) = (body.Text("Name"), view.Manager!, http.RequestAborted);
         if (!VolumeName().IsMatch(name))
             throw ApiException.Bad($"'{name}' is not a valid volume name: use 2 to 255 letters, digits, '_', '.' or "
                 + "'-', and start with a letter or digit");
         var volume = new UnplacedVolume
         {
-            Name = name,
-            Meta = ObjectMeta.New(view.Manager.Time.GetUtcNow()),
+            Name = name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
             Driver = body.Text("Driver") is { Length: > 0 } driver ? driver : "local",
-            Options = body.Map("DriverOpts"),
-            Labels = body.Map("Labels"),
+            Options = body.Map("DriverOpts"), Labels = body.Map("Labels"),
         };
-        // Creating an existing volume returns it, as on one engine.
-        var existing = (await SearchAsync(http, view, CurrentCopyOf(view, name) ?? name)).Found;
-        if (existing.IsEmpty && Unplaced(view, name) is null)
+        if ((await SearchAsync(http, view, CurrentCopyOf(view, name) ?? name)).Found is [var first, ..])
+            return WithNode(first.Value, first.Engine);
+        if (Unplaced(view, name) is { } stored)
+            return Write(stored);
+        // With only one node, the placement need not wait.
+        if (view.Engines is [var only] && CurrentCopies.Of(manager.Store.Current, name).Length == 0)
         {
-            // With only one node, the placement need not wait.
-            if (view.Engines is [var only] && CurrentCopies.Of(view.Manager.Store.Current, name).Length == 0)
-            {
-                var created = await only.CallAsync(HttpMethod.Post, http.Target(), body, ct, http.Version());
-                await JsonTree.RespondAsync(http, WithNode(created ?? body, only), StatusCodes.Status201Created);
-                return;
-            }
-            await RequireDriverAsync(view, volume.Driver, ct);
-            await view.Manager.CommitAsync(
-                state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
+            var created = await only.CallAsync(HttpMethod.Post, http.Target(), body, ct, http.Version());
+            return WithNode(created ?? body, only);
         }
-        await JsonTree.RespondAsync(
-            http,
-            existing is [var first, ..] ? WithNode(first.Value, first.Engine) : Write(Unplaced(view, name) ?? volume),
-            StatusCodes.Status201Created);
+        await RequireDriverAsync(view, volume.Driver, ct);
+        await manager.CommitAsync(state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
+        return Write(Unplaced(view, name) ?? volume);
     }
 
     /// <summary>Queries the engines, because a node's report lacks a plugin that was just installed.</summary>

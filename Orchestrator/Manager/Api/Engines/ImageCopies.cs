@@ -40,10 +40,8 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
         DateTimeOffset.TryParse(time, CultureInfo.InvariantCulture, out var parsed) ? parsed.UtcTicks : 0;
 }
 
-/// <summary>
-/// Copies images between engines. If a tag names different images on different nodes, the newest on a manager wins.
-/// Images are never copied from a worker, which could otherwise run its code on any node.
-/// </summary>
+/// <summary>Copies images between engines. If a tag differs between nodes, the newest on a manager wins.</summary>
+/// <remarks>Images are never copied from a worker, which could otherwise run its code on any node.</remarks>
 internal static class ImageCopies
 {
     private const string LoadedId = "Loaded image ID: ";

@@ -19,10 +19,8 @@ internal sealed class ImageEndpoints(ApiContext context)
         routes.MapPost("/auth", LoginAsync).Requires(Verb.Create, "registry-login");
     }
 
-    /// <summary>
-    /// Resolves a tag to a digest, which clients pin when they create or update a service. On an error they keep the
-    /// tag, and each node resolves it. A pushed tag takes precedence over the registry's.
-    /// </summary>
+    /// <summary>Resolves a tag to a digest for clients to pin. A tag pushed to the nodes takes precedence.</summary>
+    /// <remarks>On an error, clients keep the tag in the service, and each node resolves it.</remarks>
     private async Task FindAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;

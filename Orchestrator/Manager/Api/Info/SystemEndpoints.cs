@@ -102,7 +102,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         await JsonTree.RespondAsync(http, version);
     }
 
-    /// <summary>A task's socket reports the engine's identity, because tools choose features by its version.</summary>
+    /// <summary>On the API socket mounted in tasks, the engine's version is shown: tools pick features by it.</summary>
     private NodeEngine? EngineOfTask(HttpContext http) =>
         RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Clients.Local;
 }

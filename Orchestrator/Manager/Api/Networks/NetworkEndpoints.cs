@@ -12,10 +12,8 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>
-/// Docker's network routes, for cluster networks (swarm scope) and the local networks of this host's Docker engine.
-/// A request that addresses only that engine (<see cref="HostEngine"/>) goes to it, unless it names a cluster network.
-/// </summary>
+/// <summary>Docker's routes for cluster networks (swarm scope) and this host's Docker networks (local scope).</summary>
+/// <remarks>A request with a <see cref="HostEngine"/> is forwarded to it, unless it names a cluster network.</remarks>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -51,8 +49,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
         // A client looks up a predefined network in swarm scope before it attaches a service to it.
-        if (HostEngine(http) is { } host && !IsInCluster(http, name)
-            && (context.Manager is null || scope != PredefinedNetworks.SwarmScope))
+        var isSwarmLookup = context.Manager is not null && scope == PredefinedNetworks.SwarmScope;
+        if (HostEngine(http) is { } host && !IsInCluster(http, name) && !isSwarmLookup)
         {
             await HostNetworks.InspectAsync(http, context, host);
             return;
@@ -111,7 +109,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         }
         var created = context.Node.Networks is { } engine && isLocal
             ? await CreateLocalAsync(http, engine, network)
-            : await CreateAsync(http, network);
+            : await CreateInClusterAsync(http, network);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
     }
@@ -125,7 +123,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         return isLocal ? network with { Driver = "bridge" } : network with { Attachable = true };
     }
 
-    private async Task<NetworkCreateResponseDto> CreateAsync(HttpContext http, NetworkCreateDto network)
+    private async Task<NetworkCreateResponseDto> CreateInClusterAsync(HttpContext http, NetworkCreateDto network)
     {
         var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         var spec = NetworkMapper.Read(network);
@@ -216,7 +214,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         return found.IsEmpty ? null : local;
     }
 
-    /// <summary>This host's engine, if the request addresses only it: on a non-manager, or a task's socket.</summary>
+    /// <summary>This host's engine on a non-manager, or for the API socket mounted in tasks; otherwise null.</summary>
     private NodeEngine? HostEngine(HttpContext http) =>
         MayUseEngine(http) && context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
 

@@ -9,6 +9,7 @@ using Orchestrator.Manager.Problems;
 namespace Orchestrator.Manager.Api.Scheduling;
 
 /// <summary>Maps the results of <c>explain</c> to DTOs. "Next" is where the scheduler would place a task.</summary>
+/// <remarks>In the JSON names, "fitting" means eligible, "alike" tied, and a "wish" a soft constraint.</remarks>
 internal static class ExplainMapper
 {
     private const int MaxFailing = 5;

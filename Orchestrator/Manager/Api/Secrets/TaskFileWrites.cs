@@ -11,7 +11,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Creates and removes secrets and configs, and changes their labels.</summary>
+/// <summary>Creates, relabels and removes secrets and configs ("files"). A rotation adds a version of one.</summary>
 internal static class TaskFileWrites
 {
     public static Task CreateAsync(ManagerContext manager, FileKind kind, TaskFile file, CancellationToken ct)
@@ -57,7 +57,7 @@ internal static class TaskFileWrites
             : [Change.Update(file with { Labels = labels, Meta = file.Meta.Touched(now) })];
 
     /// <summary>Removes the file and all its earlier versions.</summary>
-    /// <param name="retains">keeps the versions that the stack's history needs</param>
+    /// <param name="retains">keeps copies of the versions that a stack rollback may need</param>
     public static Task RemoveAsync(
         ManagerContext manager, FileKind kind, string name, bool retains, CancellationToken ct) =>
         manager.CommitAsync(state =>
@@ -78,6 +78,7 @@ internal static class TaskFileWrites
                 return all.Select(Change.Delete).Concat(retains
                     ? StackRetention.Retain(state, all, manager.Time.GetUtcNow())
                     : StackRetention.Erase(state, file));
+            // False if only the earlier spec of a service refers to it, during a rolling update.
             var isCurrent = all.Any(one => inUse.ServicesOf(one).Any(user => SpecReferences.Include(user.Spec, one)));
             throw new ApiException(400, $"{kind.Name} '{file.Name}' is in use by the following "
                 + $"service{(users.Length == 1 ? "" : "s")}: {string.Join(", ", users)}"

@@ -22,13 +22,13 @@ internal sealed class RouteChanges
     {
         (_before, _after) = (before, after);
         _services.UnionWith(MapDifference.Between(before.Services, after.Services).Select(service => service.Key));
-        // A new service may take the name of a removed one that still serves its dependents.
+        // A removed service still serves its dependents until they stop. A new service may take over its name.
         if (_services.Any(id => !before.Services.ContainsKey(id)))
             _services.UnionWith(RemovalOrder.Waiting(after));
-        // A service keeps serving the HTTP routes that it has lost until their new service is ready.
+        // When an HTTP route moves, its former owner serves it until the new owner is ready.
         if (_services.Count > 0)
             _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
-        // An updated service may have taken over a path that another service still serves for its older tasks.
+        // Old tasks are served under their earlier paths, which an update of another service may take over.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
             _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
@@ -58,7 +58,7 @@ internal sealed class RouteChanges
     /// <summary>Service names: the counterpart of Kubernetes Services.</summary>
     public IReadOnlyCollection<string> Names { get; }
 
-    /// <summary>Nodes whose tasks may be on other networks now. In <see cref="Nodes"/>, the node changed.</summary>
+    /// <summary>Nodes whose tasks may have joined or left a network.</summary>
     public IReadOnlyCollection<string> Hosts => _hosts;
 
     public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);

@@ -42,33 +42,34 @@ internal sealed record ServiceRoutes
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var stored = state.Service(id); // null once the service is removed
-        var service = stored is null ? null : ServedSpecs.Of(state, stored); // with the domains that it serves now
-        var sent = (stored ?? RemovalOrder.StillServing(state, id)) is { } routed
-            ? RowOf(state, routed, service ?? routed)
-            : null;
-        if (sent is null && state.TasksOf(id).IsEmpty)
+        var served = stored is null ? null : ServedSpecs.Of(state, stored); // plus the rules that old tasks rely on
+        var routed = stored ?? RemovalOrder.StillServing(state, id); // a removed service stays for its dependents
+        var row = routed is null ? null : ServiceRow(state, routed, served ?? routed);
+        if (row is null && state.TasksOf(id).IsEmpty)
             return null;
-        var hasDomain = sent?.Http is { Routes.IsEmpty: false };
-        var isClusterWide = hasDomain || HasOtherEntryPoint(state, stored, service, sent);
-        var noneServes = !state.TasksOf(id).Values.Any(
-            task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node)));
-        if (sent is not null && service is not null && noneServes)
-            sent = WithoutServingTask(state, service, sent);
-        var (tasks, networks, tasksNeedAllNodes) = TaskRows(state, id, stored, service, noneServes);
-        networks.UnionWith(sent?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
-        if (sent is null && tasks.Count == 0)
+        var hasDomain = row?.Http is { Routes.IsEmpty: false };
+        var isClusterWide = hasDomain || HasOtherEntryPoint(state, stored, served, row);
+        var noneServes = !state.TasksOf(id).Values.Any(task => ServesOnLiveNode(state, task));
+        if (row is not null && served is not null && noneServes)
+            row = WithoutServingTask(state, served, row);
+        var (tasks, networks, tasksNeedAllNodes) = TaskRows(state, id, stored, served, noneServes);
+        networks.UnionWith(row?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
+        if (row is null && tasks.Count == 0)
             return null;
         var next = new ServiceRoutes
         {
-            Service = before?.Service is { } known && sent is not null && Canonical.Same(known, sent) ? known : sent,
+            Service = before?.Service is { } known && row is not null && Canonical.Same(known, row) ? known : row,
             Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsClusterWide = isClusterWide || tasksNeedAllNodes,
-            Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
-            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, sent?.Http),
+            Certificates = hasDomain ? ServedCertificates.Of(state, served!) : [],
+            Inputs = served is null ? [] : GatewayRoutes.InputsOf(served, row?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
+
+    private static bool ServesOnLiveNode(StateSnapshot state, ServiceTask task) =>
+        Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node));
 
     private static (List<RoutedTask> Rows, SortedSet<string> Networks, bool NeedAllNodes) TaskRows(
         StateSnapshot state, ServiceId id, Service? stored, Service? service, bool noneServes)
@@ -81,7 +82,7 @@ internal sealed record ServiceRoutes
         var awaitingMinReady = stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
-            if (RowOf(state, task, service, noneServes) is not { } row)
+            if (TaskRow(state, task, service, noneServes) is not { } row)
                 continue;
             if (fallbacks.Contains(task.Id))
                 row = row with { IsFallback = true };
@@ -94,19 +95,16 @@ internal sealed record ServiceRoutes
         return (rows, networks, needAllNodes);
     }
 
-    /// <summary>
-    /// As <see cref="Of"/>, while a domain moves between two services. The old domains stay until the new owner has
-    /// taken the domain, and requests are then queued while it starts.
-    /// </summary>
+    /// <summary>As <see cref="Of"/>, while a domain moves between two services.</summary>
     public static ServiceRoutes During(DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
-        if (!handover.IsTaken)
+        if (!handover.IsTaken) // no new owner yet
             next = next.WithDomainsOf(before, state);
-        else if (next.Service is { Http: { } http } row)
+        else if (next.Service is { Http: { } http } row) // the proxies queue requests while the new owner starts
         {
-            var hold = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true);
-            next = next with { Service = row with { Http = http with { Hold = hold } } };
+            var queueing = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true);
+            next = next with { Service = row with { Http = http with { Hold = queueing } } };
         }
         if (before.Service is { } known && next.Service is { } sent && Canonical.Same(known, sent))
             next = next with { Service = known };
@@ -116,6 +114,7 @@ internal sealed record ServiceRoutes
     /// <param name="networks">the networks that are sent to the node</param>
     public bool IsVisibleTo(ImmutableArray<NetworkId> networks) => IsClusterWide || Networks.Any(networks.Contains);
 
+    /// <summary>Any node may send it traffic: for a published port or domain, even a former one, or for auth.</summary>
     private static bool HasOtherEntryPoint(
         StateSnapshot state, Service? stored, Service? served, RoutedService? row) =>
         served is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
@@ -152,6 +151,7 @@ internal sealed record ServiceRoutes
         {
             if (!before.Tasks.TryGetValue(task.Id.Value, out var known))
                 return task;
+            // The tasks of a removed service serve its domains until the handover ends.
             var isRetained = state.Service(row.Id) is null && known.Serves && state.Task(task.Id)!.Status.IsServing;
             return task with
             {
@@ -160,17 +160,14 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>
-    /// New connections wait for a planned replacement. The exception is a member of a database cluster: its peers may
-    /// have to reach it before it is healthy, so DNS returns the starting task.
-    /// </summary>
+    /// <summary>During a planned replacement, new connections wait. Otherwise DNS returns the starting task.</summary>
     private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService row)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
-        return PlannedOutages.HoldsConnections(state, service)
-            && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty)
-                ? row with { HoldsConnections = true }
-                : row with { Starting = starting };
+        // The peers of a database cluster's member may have to reach it before it is healthy.
+        var holdsConnections = PlannedOutages.HoldsConnections(state, service)
+            && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty);
+        return holdsConnections ? row with { HoldsConnections = true } : row with { Starting = starting };
     }
 
     /// <summary>A node that loses the routes to the tasks resets the requests that are still in flight.</summary>
@@ -179,7 +176,7 @@ internal sealed record ServiceRoutes
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
     /// <param name="noneServes">no task serves on a node that is up, so those on nodes that are down are used</param>
-    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool noneServes)
+    private static RoutedTask? TaskRow(StateSnapshot state, ServiceTask task, Service? service, bool noneServes)
     {
         if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
             return null;
@@ -205,9 +202,7 @@ internal sealed record ServiceRoutes
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any(
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            Serves = noneServes
-                ? Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service)
-                : Serves(task) && RouteChanges.IsReachable(node),
+            Serves = noneServes ? IsLastResort(state, task, service) : ServesOnLiveNode(state, task),
             IsSuspended = MayResume(task) && !Serves(task) && !task.Status.AwaitsLongRequest,
             IsTakingOver = noneServes && IsTakingOver(task),
             Ports = service is null || service.TemplateRevision == task.Revision
@@ -216,10 +211,14 @@ internal sealed record ServiceRoutes
         };
     }
 
-    /// <summary>A node whose daemon is down may still forward packets. Tasks without a substitute stay.</summary>
+    /// <summary>A down node may still forward packets. Tasks that no other can stand in for keep their rows.</summary>
     private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneServes) =>
         RouteChanges.MayCarryTraffic(node)
         && ((noneServes && Serves(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
+
+    /// <summary>Whether the task gets the traffic when no task serves on a live node.</summary>
+    private static bool IsLastResort(StateSnapshot state, ServiceTask task, Service? service) =>
+        Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service);
 
     /// <summary>A task whose stop waits for a long request keeps serving, or all other requests would wait.</summary>
     private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
@@ -273,10 +272,7 @@ internal sealed record ServiceRoutes
     public static bool Serves(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
-    /// <summary>
-    /// True for a task that is suspended, as for a backup. Its node may resume it while no manager can update the
-    /// routes, so it keeps the traffic that no other task could take.
-    /// </summary>
+    /// <summary>Suspended, as for a backup. Its node may resume it while no manager can update the routes.</summary>
     public static bool MayResume(ServiceTask task) => task.Suspension is not null && ShouldRun(task)
         && task.Suspension.PhaseIn(task.Status) is not null;
 
@@ -289,7 +285,7 @@ internal sealed record ServiceRoutes
     };
 
     /// <param name="served">the service with the domains and access rules that apply now</param>
-    private static RoutedService? RowOf(StateSnapshot state, Service service, Service served)
+    private static RoutedService? ServiceRow(StateSnapshot state, Service service, Service served)
     {
         var networks = state.NetworksOf(service.Spec);
         if (networks.IsEmpty)

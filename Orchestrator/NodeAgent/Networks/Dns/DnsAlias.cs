@@ -1,9 +1,7 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// A response whose CNAME records lead out of the cluster. C libraries do not follow them, so the response must also
-/// have the addresses of the last target. Pure.
-/// </summary>
+/// <summary>A response whose CNAME chain leads out of the cluster. Pure.</summary>
+/// <remarks>C libraries do not follow the chain, so the response must include its last target's addresses.</remarks>
 internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain, int MaxBytes)
 {
     private const int PointerBits = 0xc0;
@@ -32,15 +30,15 @@ internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain,
     /// <summary>The A or AAAA answers (RFC 1035, section 4.1). Stops at the first malformed record.</summary>
     private IEnumerable<DnsRecord> Addresses(byte[] reply)
     {
-        var at = NameEnd(reply, DnsQuery.HeaderBytes) + 4;
-        for (var left = DnsQuery.Number(reply, 6); left > 0; left--)
+        var at = NameEnd(reply, DnsQuery.HeaderBytes) + 4; // after the question's type and class
+        for (var left = DnsQuery.Number(reply, 6); left > 0; left--) // ANCOUNT
         {
             at = NameEnd(reply, at);
             if (at + DnsRecord.HeaderBytes > reply.Length)
                 yield break;
             var (type, start) = (DnsQuery.Number(reply, at), at + DnsRecord.HeaderBytes);
             var ttl = Math.Max((DnsQuery.Number(reply, at + 4) << 16) | DnsQuery.Number(reply, at + 6), 0);
-            at = start + DnsQuery.Number(reply, at + 8);
+            at = start + DnsQuery.Number(reply, at + 8); // RDLENGTH
             if (at <= reply.Length && type == Query.Type && at - start == (type == DnsReply.AddressType ? 4 : 16))
                 yield return new DnsRecord(type, ttl, reply[start..at]) { Owner = Chain[^1].Data };
         }

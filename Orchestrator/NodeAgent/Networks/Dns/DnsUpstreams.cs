@@ -5,9 +5,8 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// Resolves a name outside the cluster. It prefers Docker's embedded resolver, then the client's own servers (--dns),
-/// both from the client's network namespace. Otherwise it queries from the host: the client's servers, else the
-/// engine's, else the host's. A client with only internal networks is refused that, as queries can leak data.
+/// Resolves a name outside the cluster. From the client's network namespace, it tries Docker's embedded resolver, then
+/// the client's <c>--dns</c> servers. From the host, it uses those servers, else the engine's, else the host's.
 /// </summary>
 /// <param name="engine">the engine's settings; null on a host whose tasks are processes</param>
 internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>? engine)
@@ -19,8 +18,8 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
         // A query sent from the client's namespace can be routed back here. The second time it leaves from the host.
         if (origin is { Client: { } client, Namespace: { } netns } && !forwarder.HasSent(query))
         {
-            if (client.AsksEngine && (!origin.IsInternal || netns.HasEngineNetwork())
-                && await forwarder.QueryEngineAsync(netns.Path, query, isTcp, ct) is { } reply)
+            var mayUseEngine = client.AsksEngine && (!origin.IsInternal || netns.HasEngineNetwork());
+            if (mayUseEngine && await forwarder.QueryEngineAsync(netns.Path, query, isTcp, ct) is { } reply)
                 return reply;
 
             // IPv6 servers are queried from the host, which the isolation of an internal network does not cover.
@@ -29,7 +28,7 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
             if (!servers.IsEmpty)
                 return await forwarder.QueryAsync(servers, netns.Path, query, isTcp, ct);
         }
-        if (origin.IsInternal)
+        if (origin.IsInternal) // the client has only internal networks, and a query from the host could leak data
             return DnsReply.Fail(query.Message.Span, query, DnsReply.Refused);
 
         // A client's loopback is not the host's.

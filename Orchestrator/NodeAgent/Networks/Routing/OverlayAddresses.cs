@@ -3,10 +3,8 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// The addresses inside the routers (each node's network namespace for overlay traffic): fixed ones, and those derived
-/// from a node's number. None of them is visible to tasks or outside the host.
-/// </summary>
+/// <summary>The addresses inside the routers: each node's network namespace for overlay traffic.</summary>
+/// <remarks>They are fixed or derived from a node's number, and invisible to tasks and outside the host.</remarks>
 internal static class OverlayAddresses
 {
     /// <summary>The host's and the router's ends of the veth pair between them.</summary>

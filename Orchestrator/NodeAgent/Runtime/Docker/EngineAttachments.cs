@@ -11,10 +11,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
     private const int MaxNameLength = 253;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(50);
 
-    /// <remarks>
-    /// A network also lists containers that are still starting, but only one endpoint of each: the container list has
-    /// the one in use.
-    /// </remarks>
+    /// <remarks>A network also lists starting containers, but only one endpoint each, maybe not the used one.</remarks>
     public async Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct)
     {
         var networks = await NetworksAsync(ct);
@@ -68,7 +65,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
         return allStarted;
     }
 
-    /// <summary>A container that its user stopped has no error, and one that never ran is not "exited".</summary>
+    /// <summary>The overlay driver failed its restart. A stopped one has no error; a new one is not "exited".</summary>
     private static bool AwaitsDriver(ContainerInspectResponse container) =>
         container.HostConfig?.RestartPolicy?.Name
             is RestartPolicyKind.Always or RestartPolicyKind.UnlessStopped or RestartPolicyKind.OnFailure

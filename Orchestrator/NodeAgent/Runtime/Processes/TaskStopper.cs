@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Stops tasks, including those whose shim was killed.</summary>
+/// <summary>Stops process tasks, even if their shim (the supervising parent, as in containerd) was killed.</summary>
 internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
@@ -27,7 +27,7 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
                 RuntimeFailure.Unavailable, $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
     }
 
-    /// <summary>The shim writes its last file after the task has ended. A removal before that would leak it.</summary>
+    /// <summary>The shim writes a file after the task has ended, which would outlast an earlier cleanup.</summary>
     internal Task WaitForShimAsync(ProcessPlan plan, CancellationToken ct) =>
         RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { } run
             ? EndsWithinAsync(() => run.IsShimAlive, ShimExitTimeout, ct)
@@ -41,10 +41,7 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
             KillLeftovers(plan);
     }
 
-    /// <summary>
-    /// Kills the remaining processes of a task without a shim: members of its cgroups, and processes with its ID in
-    /// their environment.
-    /// </summary>
+    /// <summary>Kills the members of the task's cgroups, and processes with its ID in their environment.</summary>
     internal static void KillLeftovers(ProcessPlan plan)
     {
         var cgroup = new TaskCgroup(plan.Cgroups);

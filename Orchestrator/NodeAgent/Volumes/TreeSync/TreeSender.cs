@@ -93,9 +93,9 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         _summary.Add(depth, name, status);
         var original = status.Type == TreeStatus.Directory ? null : FirstLinkOf(status);
         var kind = original is not null ? TreeEntryKind.Link : KindOf(status);
-        if (old.Entry.Depth == depth && old.Entry.Name == name && old.Entry.Kind != kind)
-            old.SkipSubtree();
-        var wasSent = old.Entry.Depth == depth && old.Entry.Name == name;
+        if (OldIndexIsAt(name, depth) && old.Entry.Kind != kind)
+            old.SkipSubtree(); // an entry that changed its kind is sent as a new one
+        var wasSent = OldIndexIsAt(name, depth);
         var isUnchanged = wasSent && old.Entry.Stamp == status.Stamp;
         if (isUnchanged && kind is TreeEntryKind.File or TreeEntryKind.Special)
         {
@@ -117,6 +117,8 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         else if (original is not null)
             SendLink(original);
     }
+
+    private bool OldIndexIsAt(string name, int depth) => old.Entry.Depth == depth && old.Entry.Name == name;
 
     private static TreeEntryKind KindOf(TreeStatus status) => status.Type switch
     {
@@ -195,7 +197,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             pass.Progress(block.Length);
         }
         if (wasSent)
-            ConsumeOldBlocks(new TreeBlock(long.MaxValue, 0, 0));
+            ConsumeOldBlocks(new TreeBlock(long.MaxValue, 0, 0)); // erases all remaining old blocks
         output.Write((byte)TreeOperation.Close);
         output.Write(status.Stamp.Size);
         TreeMetadata.Send(output, file, status, _buffer);
