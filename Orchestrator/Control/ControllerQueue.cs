@@ -46,7 +46,6 @@ public sealed class ControllerQueue(IController controller, Func<double> random)
         return decision.Parts;
     }
 
-    /// <param name="decided">keys that were due</param>
     /// <param name="rejected">the keys whose decisions were not fully applied; they are retried</param>
     /// <param name="now">monotonic time</param>
     public void Complete(IReadOnlyList<string> decided, IReadOnlyList<string> rejected, DateTimeOffset now)

@@ -3,10 +3,8 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// This member's pending proposals. Each is resent to the current leader until it is applied; client sessions
-/// deduplicate the copies. A parked proposal waits to be resent. Used by the node's loop only.
-/// </summary>
+/// <summary>This member's pending proposals. Each is resent to the current leader until it is applied; client sessions
+/// deduplicate the copies. A parked proposal waits to be resent. Used by the node's loop only.</summary>
 /// <param name="client">the client ID, which is new at each start of the node</param>
 /// <param name="startIndex">the applied index at that start</param>
 internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 client, ulong startIndex)
@@ -18,6 +16,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
 
     public bool IsEmpty => _all.Count == 0;
 
+    /// <summary>The span of sequences is limited too: a session remembers only that many results.</summary>
     public bool HasCapacity => _all.Count == 0 || (_all.Count < options.MaxOutstanding
         && _bytes < options.MaxOutstandingBytes && _next - Lowest < ClientSessions.MaxResultsPerClient);
 
@@ -80,7 +79,6 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     }
 
     /// <summary>The leader rejected a forwarded command.</summary>
-    /// <param name="sequence">the proposal's sequence number</param>
     public void Reject(ulong sequence, ProposeResult reason)
     {
         if (!_all.TryGetValue(sequence, out var proposal))
@@ -155,6 +153,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         return proposal;
     }
 
+    /// <summary>A copy that was sent and not rejected may still be committed, so the outcome is unknown.</summary>
     private static ProposalException Failed(ProposalFailure failure, string reason, Proposal proposal) => new(
         failure,
         proposal.PendingSends == 0

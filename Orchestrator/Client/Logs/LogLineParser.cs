@@ -2,7 +2,6 @@ using System.Text;
 
 namespace Orchestrator.Client.Logs;
 
-/// <summary>A log line and where it comes from.</summary>
 /// <param name="Time">RFC 3339; "" unless timestamps were requested</param>
 internal sealed record ParsedLine(string Time, string NodeId, string ServiceId, string TaskId)
 {

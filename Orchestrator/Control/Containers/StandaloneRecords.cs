@@ -6,10 +6,8 @@ namespace Orchestrator.Control.Containers;
 public sealed record ObservedContainer(
     string Id, string RecordId, string Name, bool IsActive, ImmutableArray<PortConfig> BoundPorts);
 
-/// <summary>
-/// Syncs the stored records of standalone (<c>docker run</c>) containers with their engine's listing. A record without
-/// a container ID is a reservation: it holds the name and resources while the container is being created. Pure.
-/// </summary>
+/// <summary>Syncs the records of standalone (<c>docker run</c>) containers with their engine's listing. A record with
+/// no container ID is a reservation: it holds the name and resources while the container is created. Pure.</summary>
 public static class StandaloneRecords
 {
     /// <summary>After this time, a reservation without a container was abandoned by its manager.</summary>

@@ -56,8 +56,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         .SelectMany(mount => WriterGate.WritersOf(state, Spec.Namespace, mount))
         .Where(task => state.SpecOf(task).Name != Spec.Name);
 
-    /// <summary>Data that no task writes is reserved for the job. Data that a database or an exclusive service writes
-    /// is mounted read-only. Other shared data only causes a warning.</summary>
+    /// <summary>Data that no task writes is reserved for the job. If a database or an exclusive (single-writer) service
+    /// is involved, shared data is mounted read-only. Other shared data only causes a warning.</summary>
     private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
     {
         var data = DataOf(spec).ToList();
@@ -72,10 +72,14 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             return AsSoleWriter(spec, source.Spec, TargetsOf(data));
         var unsafeToShare = shared.FindAll(use => DatabaseImages.IsDatabase(spec.Template.Container)
             || DatabaseImages.IsDatabase(use.Writer.Template.Container) || ServiceOptions.Exclusive.Of(use.Writer));
-        if (unsafeToShare is not [var (_, writer), ..])
-            return new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
-                + $"as service {string.Join(", ", shared.Select(use => use.Writer.Name).Distinct())}");
-        var readOnly = shared.ConvertAll(use => use.Mount);
+        if (unsafeToShare is [var (_, writer), ..])
+            return AsReadOnly(spec, shared.ConvertAll(use => use.Mount), writer);
+        return new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
+            + $"as service {string.Join(", ", shared.Select(use => use.Writer.Name).Distinct())}");
+    }
+
+    private static OneOffPlan AsReadOnly(ServiceSpec spec, List<Mount> readOnly, ServiceSpec writer)
+    {
         var template = spec.Template.MapContainers(container => container with
         {
             Mounts = [.. container.Mounts.Select(use => readOnly.Contains(use) ? use with { ReadOnly = true } : use)],
@@ -83,10 +87,9 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         var fix = writer.Mode.IsJob
             ? "wait for it to end"
             : $"first run: swarmnet service scale {writer.Name}=0{Namespaces.Flag(writer.Namespace)}";
-        return new(
-            spec with { Template = template },
-            $"{TargetsOf(readOnly)} is read-only, because service {writer.Name} is running on it. "
-            + $"To write there, {fix}");
+        var warning = $"{TargetsOf(readOnly)} is read-only, because service {writer.Name} is running on it. "
+            + $"To write there, {fix}";
+        return new(spec with { Template = template }, warning);
     }
 
     private static OneOffPlan AsSoleWriter(ServiceSpec spec, ServiceSpec source, string targets)
@@ -147,7 +150,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     {
         var source = service.Spec;
         var placement = (source.Template.Placement ?? new()) with { MaxReplicasPerNode = 0 };
-        // The scheduler follows a bound volume, also when it moves. It finds neither host paths nor per-node copies.
+        // The scheduler follows a volume that is bound to one node, also when it moves.
+        // Host paths and per-node volumes need a node constraint.
         if (VolumeMounts.Of(source, service.Id, sourceTask?.Slot ?? 1)
             .Any(mount => CurrentCopies.Of(state, mount.Name) is [{ IsBound: true }]))
             return placement;

@@ -14,10 +14,8 @@ internal static class MemoryVictims
     /// <summary>The minimum time between two evictions, so that the replacement of the first can start.</summary>
     internal static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(15);
 
-    /// <summary>
-    /// For this long, the replacement of an evicted task protects all tasks of its priority or higher on its node.
-    /// Otherwise a task that fits nowhere would move from node to node, or displace the others one by one.
-    /// </summary>
+    /// <summary>For this long, an evicted task's replacement protects all tasks of its priority or higher on its node.
+    /// Otherwise a task that fits nowhere would move from node to node, or displace the others one by one.</summary>
     internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
 
     /// <summary>An eviction was recent, or its task is still stopping or still appears in the usage report.</summary>
@@ -31,19 +29,11 @@ internal static class MemoryVictims
     /// <returns>the task with its eviction, or null if no eviction is needed or would help</returns>
     public static ServiceTask? Choose(ReconcileContext context, Node node)
     {
-        var (state, tasks) = (context.State, context.State.TasksOn(node.Id));
-        if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report)
+        if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report
+            || IsReleasingMemory(context, node, report))
             return null;
-        var countsEndingTask = report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
-            || task.Status.State.IsTerminal() || Occupant.Of(state, task).StopsSoon(state, context.Now));
-        if (countsEndingTask)
-            return null; // its memory is being released, which may end the shortage
-        var protectedLevel = tasks.Values.Where(task => IsInCooldown(context, task))
-            .Min(task => (int?)Priority.Of(state, task).Level);
-        var gate = new AvailabilityGate(state, context.Now); // enforces disruption budgets
-        var victims = tasks.Values.Select(task => AsVictim(context, task)).OfType<Victim>()
-            .Where(victim => victim.Excess >= MinExcess && (protectedLevel is null || victim.Level < protectedLevel))
-            .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
+        var gate = new AvailabilityGate(context.State, context.Now); // enforces disruption budgets
+        var victims = EligibleVictims(context, node, gate);
         // If all of them together cannot end the shortage, its cause is outside the tasks that may be evicted.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
             return null;
@@ -53,6 +43,24 @@ internal static class MemoryVictims
             worst.Task,
             $"{ReleasedTexts.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
             + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
+    }
+
+    /// <summary>The report includes a task that is ending, whose memory may end the shortage.</summary>
+    private static bool IsReleasingMemory(ReconcileContext context, Node node, UsageReport report)
+    {
+        var (state, tasks) = (context.State, context.State.TasksOn(node.Id));
+        return report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
+            || task.Status.State.IsTerminal() || Occupant.Of(state, task).StopsSoon(state, context.Now));
+    }
+
+    private static Victim[] EligibleVictims(ReconcileContext context, Node node, AvailabilityGate gate)
+    {
+        var tasks = context.State.TasksOn(node.Id).Values;
+        var protectedLevel = tasks.Where(task => IsInCooldown(context, task))
+            .Min(task => (int?)Priority.Of(context.State, task).Level);
+        return tasks.Select(task => AsVictim(context, task)).OfType<Victim>()
+            .Where(victim => victim.Excess >= MinExcess && (protectedLevel is null || victim.Level < protectedLevel))
+            .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
     }
 
     /// <summary>Tasks that share the task's network or volumes are evicted with it, so their memory counts.</summary>

@@ -1,9 +1,9 @@
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// A namespace's queue under weighted dominant resource fairness, as in Kueue, including the tasks admitted in this
-/// scheduling pass. Its level in a resource is its weighted share: amount / (capacity × weight). That is one division
-/// of whole numbers, so equal fractions compare as equal. A queue above its guaranteed amount is borrowing.
+/// A namespace's queue under weighted dominant resource fairness (DRF), as in Kueue, including the tasks admitted in
+/// this scheduling pass. A level is a weighted share of a resource: amount / (capacity × weight). That is one division
+/// of whole numbers, so equal fractions compare as equal. A queue above its guarantee (nominal quota) is borrowing.
 /// </summary>
 /// <param name="ns">the namespace in its stored form</param>
 internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDictionary<string, long> capacity)
@@ -82,7 +82,7 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public bool FitsGuarantee(ImmutableArray<Demand> demand) =>
         demand.All(need => Allocated(need.Resource) + need.Amount <= Guaranteed(need.Resource));
 
-    /// <summary>Whether the queue is above its guarantee and above the level in any resource.</summary>
+    /// <summary>Whether other queues may preempt it: in some resource it exceeds its guarantee and the level.</summary>
     public bool HasSurplus(double level) => !settings.IsProtected
         && _retained.Any(pair => pair.Value > Guaranteed(pair.Key) && LevelOf(pair.Key, pair.Value) > level);
 
@@ -100,7 +100,7 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
 }
 
 /// <summary>Decides which queue admits a task next: the lowest.</summary>
-/// <param name="Level">below the guarantee, the used part of the guarantee; else the queue's level</param>
+/// <param name="Level">if borrowing, the dominant share; else the fraction of the guarantee that is used</param>
 internal readonly record struct QueueRank(bool IsBorrowing, double Level) : IComparable<QueueRank>
 {
     public int CompareTo(QueueRank other) =>

@@ -5,10 +5,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// Resolves the placement rules that refer to other tasks: affinities, and dependencies like Docker's
-/// <c>--network container:</c> and <c>--volumes-from</c>. Includes the placements of the current scheduler pass.
-/// </summary>
+/// <summary>Resolves placement rules that refer to other tasks, including those placed in this scheduler pass:
+/// affinities, and dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>.</summary>
 internal sealed class Colocation(StateSnapshot state, CandidateTable table)
 {
     private readonly Dictionary<string, AffinityIndex> _affinities = new(StringComparer.Ordinal);
@@ -19,7 +17,7 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
 
     public GroupDependencies DependenciesOf(SchedulingRequest request) => SharedTasks.Of(request, state, table, Placed);
 
-    /// <summary>Nodes of the services that are other replicas of the same database, once per service.</summary>
+    /// <summary>The nodes of the other services that replicate the same database, once per such service.</summary>
     public IEnumerable<Candidate> NodesOfPeers(SchedulingRequest request)
     {
         if (!request.Spec.Template.HasMounts() || state.Service(request.Service) is not { } service)

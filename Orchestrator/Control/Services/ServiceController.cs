@@ -31,16 +31,16 @@ public sealed class ServiceController : IController
         key.Table switch
     {
         Table.Services or Table.Autoscalers => [key.Key, .. DependentsOf(new ServiceId(key.Key), now, before)],
-        Table.Tasks => Affected(now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id
-            ? [id.Value, .. DependentsOf(id, now, before), .. GlobalsToDrain(key.Key, now, before)]
-            : [],
+        Table.Tasks when ServiceToReconcile(
+            now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id =>
+            [id.Value, .. DependentsOf(id, now, before), .. GlobalsToDrain(key.Key, now, before)],
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
         Table.Clusters => All(now),
         _ => [],
     };
 
     /// <returns>the task's service; null if the change needs no reconciliation</returns>
-    private static ServiceId? Affected(ServiceTask? task, ServiceTask? old) =>
+    private static ServiceId? ServiceToReconcile(ServiceTask? task, ServiceTask? old) =>
         task is not null && old is not null && IsStillRunning(task, old) ? null : (task ?? old)?.ServiceId;
 
     /// <summary>The task is still running and only status details changed, which is frequent.</summary>

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>
 /// Keeps a service's tasks from starting until its dependencies are ready, like Compose's depends_on. Applies to the
 /// first start and to every task of a job. A service that has run before restarts even if a dependency is unavailable.
-/// A one-shot runs to completion, such as a migration. One that an earlier deployment started is awaited first.
+/// A first start also waits for the one-shots (run-once services, such as migrations) of an earlier deployment.
 /// </summary>
 public static class StartGate
 {
@@ -50,7 +50,7 @@ public static class StartGate
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
 
-    /// <summary>After a reboot, a service would use up its restart attempts while its database recovers.</summary>
+    /// <summary>After a reboot, a service would use up its limited restarts while its database recovers.</summary>
     private static string? ReasonToDelayRestart(StateSnapshot state, Service service)
     {
         if (service.Spec.Template.Restart?.MaxAttempts is null or 0
@@ -62,23 +62,24 @@ public static class StartGate
             if (condition == StartCondition.Completed
                 || state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
                 continue;
-            if (!HasReached(state, other, condition) && state.TasksOf(other.Id).Values.Any(IsAboutToServe))
+            if (!HasReached(state, other, condition)
+                && state.TasksOf(other.Id).Values.Any(task => IsAboutToServe(state, task)))
                 return $"waiting for {other.Spec.Name} to be {StartOrder.NameOf(condition)}";
         }
         return null;
-
-        // The service may work without a dependency that is stuck, or that keeps crashing.
-        bool IsAboutToServe(ServiceTask task)
-        {
-            if (task is not { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } })
-                return false;
-            if (task.Status.State.IsTerminal())
-                return !Restarts.IsFinal(state, task);
-            return !NodeFitness.IsLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
-        }
     }
 
-    /// <summary>False for jobs and migrations. Also checks the state: version 0.1 recorded no start times.</summary>
+    /// <summary>False for a task that is stuck or keeps crashing: its dependents may work without it.</summary>
+    private static bool IsAboutToServe(StateSnapshot state, ServiceTask task)
+    {
+        if (task is not { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } })
+            return false;
+        if (task.Status.State.IsTerminal())
+            return !Restarts.IsFinal(state, task);
+        return !NodeFitness.IsLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
+    }
+
+    /// <summary>False for jobs and migrations. Tasks of version 0.1 have no start time, only a state.</summary>
     private static bool HasRunBefore(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)
@@ -108,28 +109,34 @@ public static class StartGate
         ? task.Status is { Container.Pid: > 0 } or { Containers.IsEmpty: false } or { Restarts: > 0 }
         : task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Failed;
 
-    public static bool HasReached(StateSnapshot state, Service service, StartCondition condition)
+    public static bool HasReached(StateSnapshot state, Service service, StartCondition condition) => condition switch
     {
-        var awaitsCompletion = condition == StartCondition.Completed;
-        if (awaitsCompletion && service.Job is { } job)
-            return job.Newest?.Outcome == JobOutcome.Complete;
         // An idle service was ready when it was scaled to zero, and only a request starts it again.
-        if (!awaitsCompletion && state.IsIdle(service))
-            return true;
-        // An unfinished task on a lost node is neither started nor healthy, but still prevents completion.
-        var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
-            && (awaitsCompletion || task.Status.State.IsTerminal() || !NodeFitness.IsLost(state, task)));
-        // Only updated tasks count: a migration must not start against a database that is about to stop.
-        if (!awaitsCompletion && service.UpdateStatus is { IsInProgress: true }
-            && !UpdateGate.IsBlocked(state, service))
-            active = active.Where(new UpToDate(state, service).Includes);
-        return condition switch
-        {
-            StartCondition.Started => active.Any(task =>
-                task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
-            StartCondition.Healthy => active.Any(task => task.Status.CurrentState == TaskState.Running),
-            StartCondition.Completed => active.Any() && active.All(task => task.Status.State == TaskState.Complete)
-                && active.All(new UpToDate(state, service).Includes),
-        };
+        StartCondition.Started or StartCondition.Healthy when state.IsIdle(service) => true,
+        StartCondition.Started => ReliableTasks(state, service).Any(
+            task => task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
+        StartCondition.Healthy => ReliableTasks(state, service).Any(
+            task => task.Status.CurrentState == TaskState.Running),
+        StartCondition.Completed => HasCompleted(state, service),
+    };
+
+    /// <summary>Excludes unfinished tasks on lost nodes, and tasks that an update is about to replace.</summary>
+    private static IEnumerable<ServiceTask> ReliableTasks(StateSnapshot state, Service service)
+    {
+        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+            && (task.Status.State.IsTerminal() || !NodeFitness.IsLost(state, task)));
+        // A migration must not start against a database that is about to stop.
+        var isUpdating = service.UpdateStatus is { IsInProgress: true } && !UpdateGate.IsBlocked(state, service);
+        return isUpdating ? tasks.Where(new UpToDate(state, service).Includes) : tasks;
+    }
+
+    /// <summary>An unfinished task prevents completion even if its node is lost.</summary>
+    private static bool HasCompleted(StateSnapshot state, Service service)
+    {
+        if (service.Job is { } job)
+            return job.Newest?.Outcome == JobOutcome.Complete;
+        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
+        return tasks.Any() && tasks.All(task => task.Status.State == TaskState.Complete)
+            && tasks.All(new UpToDate(state, service).Includes);
     }
 }

@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Decides <c>volume reset</c> for a host path and all paths below it. A pin keeps a service on the node that has the
-/// path, like a required node affinity. Pure: each method returns the changed records, one for each service.
+/// Decides <c>volume reset</c> for a bind-mounted host path and all paths below it. A pin (in a placement record) keeps
+/// a service on the path's node, like a required node affinity. Pure: returns the changed records, one per service.
 /// </summary>
 /// <param name="state">the view of the namespace</param>
 /// <param name="path">normalized</param>
@@ -17,10 +17,11 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     {
         var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), record => record.Key).ToList();
         var matching = Matching(all);
-        // The path holds different data on each node, so only pins to unavailable nodes are moved.
-        if (matching.DistinctBy(record => record.Pin!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
+        // If the pins differ, the path holds different data on each node, so only pins to unavailable nodes are moved.
+        var isOnSeveralNodes = matching.DistinctBy(record => record.Pin!.NodeId).Count() > 1;
+        if (isOnSeveralNodes && matching.Exists(IsLost))
             matching = matching.FindAll(IsLost);
-        var records = HostPathPins.WithSharers(matching, all);
+        var records = HostPathPins.WithSharers(matching, all); // services that share writable paths move together
         foreach (var service in records.Select(record => state.ServiceNamed(record.DisplayName)).OfType<Service>())
             RequireStopped(service, node);
         return records.ConvertAll(record => record with { Pin = record.Pin!.ConfirmedOn(node) });

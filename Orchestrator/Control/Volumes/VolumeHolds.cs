@@ -8,9 +8,9 @@ namespace Orchestrator.Control.Volumes;
 internal sealed record HoldStop(ImmutableArray<Change> Changes, string? Waiting);
 
 /// <summary>
-/// Locks volumes for a backup, restore or move. The lock is a <see cref="VolumeHold"/> on a copy: one node's instance
-/// of a named volume, like a local PersistentVolume. Placing a task also updates the copy's row, so a concurrent
-/// placement and hold conflict. A hold stops a task by evicting or suspending it (it keeps its containers). Pure.
+/// Locks volumes for a backup, restore or move. A hold is such a lock on a copy: one node's instance of a named volume,
+/// like a local PersistentVolume. Placing a task also updates the copy's row, so a concurrent placement and hold
+/// conflict. A hold stops a task by evicting it, or by suspending it, which keeps its containers. Pure.
 /// </summary>
 public static class VolumeHolds
 {
@@ -39,13 +39,13 @@ public static class VolumeHolds
         if (task.Status.State != TaskState.Running || !state.SpecOf(task).Template.HasMounts()
             || state.Node(node) is not { IsDown: false })
             return null;
-        foreach (var copy in state.VolumesOn(node))
-            if (copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }
-                && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true }
-                && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
-                return copy;
-        return null;
+        return state.VolumesOn(node).FirstOrDefault(
+            copy => IsHeldForDumpLoad(state, copy) && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)));
     }
+
+    private static bool IsHeldForDumpLoad(StateSnapshot state, Volume copy) =>
+        copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }
+        && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true };
 
     /// <summary>Reserves the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
     internal static void Hold(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
@@ -72,8 +72,11 @@ public static class VolumeHolds
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
     public static bool Interrupts(StateSnapshot state, ServiceTask task) => EvictedByHold(task)
         || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
-        || (task is { Status.State: < TaskState.Running, Restart: { } restart }
-            && state.Task(restart.Replaces) is { } old && EvictedByHold(old));
+        || IsStartingAfterHold(state, task);
+
+    private static bool IsStartingAfterHold(StateSnapshot state, ServiceTask task) =>
+        task is { Status.State: < TaskState.Running, Restart: { } restart }
+        && state.Task(restart.Replaces) is { } old && EvictedByHold(old);
 
     /// <summary>The copy's node is ready, and has reported every user of the copy as ended or suspended.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
@@ -83,10 +86,8 @@ public static class VolumeHolds
     public static bool EvictedByHold(ServiceTask task) =>
         task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeSwitch;
 
-    /// <summary>
-    /// After a cluster restore, a copy that was incomplete in the backup may have the current data now. Its hold is
-    /// removed, so that it is neither overwritten nor deleted.
-    /// </summary>
+    /// <summary>After a cluster restore, a copy that was incomplete in the backup may have the current data now. Its
+    /// hold is removed, so that it is neither overwritten nor deleted.</summary>
     public static IEnumerable<Change> AfterRecovery(StateSnapshot state) => state.Volumes.Values
         .Where(copy => copy is { IsIncomplete: true, Hold: not null }).Select(copy => Change.Update(copy with
         {
@@ -118,6 +119,7 @@ public static class VolumeHolds
         && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation)
             is null or IVolumeOperation { IsFinished: true };
 
+    /// <summary>The task mounts the copy itself, or gets it from another task by <c>--volumes-from</c>.</summary>
     private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
         VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
         || (task.Grant?.Shared ?? []).Any(shared =>

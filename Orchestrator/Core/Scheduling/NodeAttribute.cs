@@ -46,7 +46,6 @@ public sealed class NodeAttribute
     /// <summary>Finds only Swarm mode keys, so a typo is not mistaken for an engine label.</summary>
     public static NodeAttribute? FindPrefixed(string key) => IsPrefixed(key) ? Find(key) : null;
 
-    /// <summary>A misspelled key with one of these prefixes is not treated as an engine label.</summary>
     public static bool IsPrefixed(string key) =>
         key.StartsWith("node.", StringComparison.OrdinalIgnoreCase)
         || key.StartsWith("engine.", StringComparison.OrdinalIgnoreCase);

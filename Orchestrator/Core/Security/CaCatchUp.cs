@@ -27,7 +27,7 @@ public static class CaCatchUp
                 return response; // the certificate is still valid, so the node only needs the roots
         }
         if (PeerIdentity.Of(leaf) is not { } peer || peer.ClusterId != cluster.Id || find(peer.NodeId) is not { } node
-            || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate))
+            || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate)) // that of its latest session
             throw Refused("is not from the cluster's CA, and belongs to no node of the cluster");
         var remaining = Validity.Of(leaf).NotAfter - now;
         if (remaining < TimeSpan.Zero)
@@ -36,7 +36,7 @@ public static class CaCatchUp
         if (lifetime < CertificateAuthority.MinLifetime)
             lifetime = CertificateAuthority.MinLifetime;
         using var ca = CertificateAuthority.IssuerOf(cluster);
-        var subject = peer.IsManager ? peer with { Role = node.Spec.Role } : peer;
+        var subject = peer.IsManager ? peer with { Role = node.Spec.Role } : peer; // may demote, never promotes
         return response with { Certificate = ca.Issue(subject, leaf.PublicKey, now, lifetime) };
     }
 

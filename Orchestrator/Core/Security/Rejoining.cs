@@ -5,10 +5,8 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// Lets a worker that cannot connect rejoin as the same node, with its labels and volumes. This requires both the
-/// node's key and a current join token, so an expired certificate alone grants nothing.
-/// </summary>
+/// <summary>Lets a worker that cannot connect rejoin as the same node, with its labels and volumes. It needs both the
+/// node's key and a current join token, so an expired certificate alone grants nothing.</summary>
 public static class Rejoining
 {
     public static FormerIdentity Prove(NodeIdentity former, string certificateRequest, bool isRequired)

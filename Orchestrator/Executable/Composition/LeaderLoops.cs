@@ -32,10 +32,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>
-/// The loops that run only on the leader. Each term as leader has its own instance. Its proposals are fenced: they
-/// have no effect in another term.
-/// </summary>
+/// <summary>The leader's loops for one Raft term. Their proposals are fenced: they have no effect in another.</summary>
 internal sealed class LeaderLoops
 {
     private readonly Leadership _leadership;

@@ -114,10 +114,8 @@ public sealed class ApiContext : IDisposable
     internal ManagerContext RequireManager(HttpContext http) =>
         ManagerFor(http) ?? throw NodeRefusals.NotManager(Node.Status);
 
-    /// <summary>
-    /// Runs a streaming response, and aborts the connection if this node stops being a manager. The client would
-    /// treat a clean end as complete and would not retry on another manager.
-    /// </summary>
+    /// <summary>Runs a streaming response, and aborts the connection if this node stops being a manager. After a clean
+    /// end, the client would not retry on another manager.</summary>
     /// <exception cref="ApiException">this node is not an active manager</exception>
     internal async Task WhileManagerAsync(HttpContext http, Func<ManagerContext, CancellationToken, Task> respond)
     {

@@ -3,10 +3,8 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Streams;
 
-/// <summary>
-/// Opens streams from this manager to agents. The leader only delivers the invitation, and the agent then connects
-/// directly to this manager, so an open stream does not depend on the leader.
-/// </summary>
+/// <summary>Opens streams from this manager to agents. The leader only delivers an invitation, and the agent connects
+/// directly to this manager, so an open stream does not depend on the leader.</summary>
 /// <param name="invite">delivers the invitation for a stream id to a node</param>
 internal sealed class StreamBroker(
     Func<NodeId, string, CancellationToken, Task<InviteOutcome>> invite, TimeProvider time, IdSource ids)
@@ -49,7 +47,6 @@ internal sealed class StreamBroker(
         }
     }
 
-    /// <summary>Whether this node's connection is awaited under this id.</summary>
     public bool Expects(string id, NodeId node) => _pending.GetValueOrDefault(id)?.Node == node;
 
     /// <returns>false when the stream is no longer awaited; otherwise its opener disposes it</returns>
@@ -114,7 +111,6 @@ internal sealed class StreamBroker(
         public TaskCompletionSource<NodeStream> Connected { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>The outcome of the latest invitation.</summary>
         public InviteOutcome Outcome { get; set; }
     }
 }

@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>The A and AAAA records of one name, or the targets of its SRV records.</summary>
+/// <summary>Discovers managers by the A and AAAA records of one name, or by the targets of its SRV records.</summary>
 internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) : IDiscoverySource
 {
     private const int MaxTargets = 64;
@@ -88,6 +88,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
             : [.. records.Select(record => AddressList.Normalize(record.Host, port)).OfType<string>()];
     }
 
+    /// <summary>A failed lookup gives no addresses, and its error as the reason why the entry is ignored.</summary>
     private static async Task<DiscoveredAddresses> TryAsync(Task<ImmutableArray<string>> lookup)
     {
         try

@@ -1,27 +1,24 @@
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>
-/// This host's data plane: carries the traffic of its tasks and published ports, as configured by the managers. It
-/// keeps working while the daemon is down.
-/// </summary>
+/// <summary>This host's data plane for tasks and published ports. It keeps working while the daemon is down.</summary>
 public interface INodeNetwork
 {
     /// <summary>Whether this host supports networks, and if not, why.</summary>
     NodeNetworking Description { get; }
 
-    /// <summary>The number of the last <see cref="NetworkSet"/> that was applied, with all earlier ones.</summary>
+    /// <summary>The number of the last <see cref="NetworkSet"/> (update) applied with all earlier ones.</summary>
     ulong Applied { get; }
 
-    /// <summary>Called when <see cref="Description"/> or <see cref="Applied"/> changes, or a task is needed.</summary>
+    /// <summary>Signals a new <see cref="Description"/>, <see cref="Applied"/> or <see cref="TakeDemand"/>.</summary>
     Action Changed { get; set; }
 
-    /// <returns>the services for an <see cref="ActivationRequest"/> that proxies reported since the last call</returns>
+    /// <returns>the services that proxies have asked to scale up from zero since the last call</returns>
     ImmutableArray<ServiceId> TakeDemand();
 
-    /// <summary>Accepts an update from the managers without blocking. A complete set restarts the numbering.</summary>
+    /// <summary>Accepts an update from the managers without blocking. A full update restarts the numbering.</summary>
     void Receive(NetworkSet set);
 
-    /// <summary>A session has ended, or could not be opened. The next one begins with a complete set.</summary>
+    /// <summary>A session with the leader has ended or failed to open. The next starts with a full update.</summary>
     void OnSessionLost();
 
     /// <summary>Sets the local tasks that have both networks and host ports (mode=host). Does not block.</summary>
@@ -36,7 +33,7 @@ public interface INodeNetwork
 
     /// <summary>Connects a process's network namespace to the networks.</summary>
     /// <param name="pid">the id of a process in that namespace</param>
-    /// <param name="attachments">texts of <see cref="Attachment"/></param>
+    /// <param name="attachments">each a serialized <see cref="Attachment"/></param>
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct);
 
@@ -54,7 +51,6 @@ public interface INodeNetwork
     Task RemoveAsync(CancellationToken ct);
 }
 
-/// <summary>A task that is to join networks.</summary>
 /// <param name="Dns">the service's DNS settings, in addition to cluster DNS</param>
 public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> Networks, DnsConfig? Dns)
 {
@@ -70,10 +66,7 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
     });
 }
 
-/// <summary>A task's network settings for the runtime.</summary>
-/// <param name="Attachments">
-/// texts of <see cref="Attachment"/> in the order of the task's networks; empty for one that the engine manages itself
-/// </param>
+/// <param name="Attachments">a serialized <see cref="Attachment"/> per network, in order; empty if the engine's</param>
 /// <param name="ResolverFile">its <c>/etc/resolv.conf</c>; empty if it joins only the engine's networks</param>
 public sealed record PreparedNetworks(ImmutableArray<string> Attachments, string ResolverFile);
 

@@ -2,7 +2,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>Finds the backends of service names, which correspond to Kubernetes Services. Pure.</summary>
+/// <summary>Finds the backends (endpoints) of a service name, which is like a Kubernetes Service. Pure.</summary>
 internal sealed class NameBackends(NetworkView view)
 {
     private readonly ILookup<string, RoutedService> _services = view.Services.Values.ToLookup(
@@ -10,7 +10,7 @@ internal sealed class NameBackends(NetworkView view)
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <summary>Services listed whole (<c>db</c>). The mesh serves no single slot (replica, <c>db.2</c>).</summary>
+    /// <summary>Skips entries for one slot (replica), such as <c>db.2</c>: the mesh needs whole services.</summary>
     public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
         name.Spec.Services.Where(entry => !SlotTargets.HasSlot(entry)).SelectMany(entry => Find(name, entry));
 

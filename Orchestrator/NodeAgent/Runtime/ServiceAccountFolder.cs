@@ -2,10 +2,8 @@ using System.Globalization;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>
-/// The files of a task's service account on this host. The directories always belong to the daemon: a task that could
-/// put a link into them would have the daemon write elsewhere.
-/// </summary>
+/// <summary>A task's service account files on this host. The daemon always owns the directories: a task that could put
+/// a link into them could redirect the daemon's writes.</summary>
 /// <param name="Host">the API's addresses when the task is prepared, separated by commas</param>
 public sealed record ServiceAccountFolder(string Path, string Host = "")
 {

@@ -114,7 +114,7 @@ internal sealed class ImportRun : IDisposable
     }
 
     /// <summary>Runs steps that leave stacks stopped on failure, and adds recovery commands to the error.</summary>
-    /// <param name="units">the names of stacks, and of services outside a stack</param>
+    /// <param name="units">what is migrated: the names of stacks, and of services outside a stack</param>
     public async Task GuardAsync(IEnumerable<string> units, Func<Task> steps)
     {
         var arguments = $"{Source} {string.Join(' ', units)}";

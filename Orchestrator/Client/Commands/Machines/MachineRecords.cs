@@ -4,10 +4,8 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>
-/// The ssh destination of each node, in one file per node ID. They are kept on this computer: aliases are personal,
-/// and a user who can label a node must not be able to redirect an administrator's ssh and sudo password.
-/// </summary>
+/// <summary>Each node's ssh destination, in one local file per node ID. They stay local because aliases are personal,
+/// and a user who can label a node must not be able to redirect an administrator's ssh and sudo password.</summary>
 internal sealed class MachineRecords(CliContext context)
 {
     private readonly PrivateFolder? _folder =

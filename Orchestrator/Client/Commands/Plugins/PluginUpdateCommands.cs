@@ -70,25 +70,25 @@ internal static class PluginUpdateCommands
     private static async Task AwaitStartAsync(Invocation run, string name, CancellationToken ct)
     {
         var poller = new Poller(run.Context.Clock, FirstInterval, run.Error.WriteLine) { MaxInterval = MaxInterval };
-        await poller.UntilAsync(async () =>
-        {
-            if (await FindAsync(run, name, ct) is not { Enabled: true } plugin)
-                return true;
-            var failed = plugin.Nodes.FirstOrDefault(node => node.Needed
-                && (node.State == "failed" || node is { State: "starting", Error.Length: > 0 }));
-            var starting = plugin.Nodes.FirstOrDefault(node => node is { Needed: true, State: "starting" });
-            if (failed is not null || (starting is not null && poller.ObservedTime > StartTimeout))
-                throw new CliException(
-                    ExitCode.Failed,
-                    $"plugin {name} is not running on {(failed ?? starting!).Hostname}: "
-                    + (failed?.Error ?? "it is still starting"),
-                    null,
-                    $"It stays enabled and is restarted. To stop it: swarmnet plugin disable {name}");
-            if (starting is null && plugin.Nodes.Any(node => node is { Needed: true, State: not "running" }))
-                run.Error.WriteLine(
-                    $"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
-            return starting is null;
-        }, ct);
+        await poller.UntilAsync(async () => await FindAsync(run, name, ct) is not { Enabled: true } plugin
+            || HasStarted(run, name, plugin, isOverdue: poller.ObservedTime > StartTimeout), ct);
+    }
+
+    /// <exception cref="CliException">the plugin has failed on a node that needs it, or starts too slowly</exception>
+    private static bool HasStarted(Invocation run, string name, ClusterPluginDto plugin, bool isOverdue)
+    {
+        var nodes = plugin.Nodes.Where(node => node.Needed).ToList();
+        if (nodes.Find(node => node is { State: "failed" } or { State: "starting", Error.Length: > 0 }) is { } failed)
+            throw NotRunning(failed, failed.Error);
+        if (nodes.Find(node => node.State == "starting") is { } starting)
+            return isOverdue ? throw NotRunning(starting, "it is still starting") : false;
+        if (nodes.Exists(node => node.State != "running"))
+            run.Error.WriteLine($"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
+        return true;
+
+        CliException NotRunning(PluginNodeDto host, string reason) => new(
+            ExitCode.Failed, $"plugin {name} is not running on {host.Hostname}: {reason}", null,
+            $"It stays enabled and is restarted. To stop it: swarmnet plugin disable {name}");
     }
 
     /// <returns>null if its last setting was removed, and no node has its files</returns>

@@ -2,10 +2,8 @@ using System.Text;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// A bind mount keeps a deleted file or folder, even if its path exists again, as after a checkout. Only the mount
-/// tables of the processes on this host show that.
-/// </summary>
+/// <summary>A bind mount keeps a deleted file or folder even if its path exists again, as after a checkout. Only the
+/// mount tables of this host's processes show that.</summary>
 internal static class DeletedMounts
 {
     private const string Suffix = "//deleted";

@@ -77,22 +77,7 @@ internal static class StackDeploy
         Invocation run, InputFiles files, Submissions submissions, bool isPreview, bool builds, CancellationToken ct)
     {
         using var images = new StackBuild(run, builds);
-        var (preview, deployment) = await Submissions.WithFreshPlanAsync(async () =>
-        {
-            var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
-            await images.PrepareAsync(plan, ct);
-            // The basis is the Raft index before the stack is read. A conflict since then repeats this attempt.
-            var basis = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
-            var step = await StackPreview.CreateAsync(run, plan, run.IsOn(Prune), ct);
-            var attempt = new StackDeployment([step], run.Out) { Basis = basis, BuiltImages = images.Names };
-            await attempt.ValidateAsync(isPreview, ct);
-            if (isPreview)
-                return (step, attempt);
-            await images.PushAsync(ct);
-            DeletedMounts.Warn(run, step.Steps);
-            await attempt.SendAsync(submissions, waits: !run.IsOn("--detach"), ct);
-            return (step, attempt);
-        });
+        var (preview, deployment) = await Submissions.WithFreshPlanAsync(PlanAndSendAsync);
         var steps = preview.Steps;
         if (isPreview)
         {
@@ -107,6 +92,23 @@ internal static class StackDeploy
         if (isComplete)
             await deployment.FinishAsync(ct);
         return exitCode;
+
+        // Repeated if another deployment has changed the stack since the basis: the Raft index before it was read.
+        async Task<(NamespaceStep, StackDeployment)> PlanAndSendAsync()
+        {
+            var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
+            await images.PrepareAsync(plan, ct);
+            var basis = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
+            var diff = await StackPreview.CreateAsync(run, plan, run.IsOn(Prune), ct);
+            var attempt = new StackDeployment([diff], run.Out) { Basis = basis, BuiltImages = images.Names };
+            await attempt.ValidateAsync(isPreview, ct);
+            if (isPreview)
+                return (diff, attempt);
+            await images.PushAsync(ct);
+            DeletedMounts.Warn(run, diff.Steps);
+            await attempt.SendAsync(submissions, waits: !run.IsOn("--detach"), ct);
+            return (diff, attempt);
+        }
     }
 
     /// <summary>Waits unless the command is detached, and then prints the URLs.</summary>

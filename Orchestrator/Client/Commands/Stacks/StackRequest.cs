@@ -2,7 +2,7 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>One write of a deployment.</summary>
+/// <summary>One API request of a stack deployment, such as the creation of a secret or a service update.</summary>
 /// <param name="run">scoped to the request's namespace</param>
 /// <param name="send">sends the request alone, for a <see cref="StepwiseDeployment"/></param>
 internal sealed class StackRequest(Invocation run, string action, string name, Func<CancellationToken, Task> send)
@@ -19,12 +19,12 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
 
     public SourceLocation? Location { get; init; }
 
-    /// <summary>The output when it has taken effect, as docker stack deploy prints it.</summary>
+    /// <summary>Printed after the request has succeeded, as docker stack deploy prints it.</summary>
     public IReadOnlyList<string> Lines { get; init; } = [];
 
     public string? RegistryAuth { get; init; }
 
-    /// <summary>The DTO that the route takes.</summary>
+    /// <summary>The DTO in the HTTP request body.</summary>
     public object? Body { get; init; }
 
     public IReadOnlyDictionary<string, string>? Query { get; init; }
@@ -37,16 +37,16 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     /// <inheritdoc cref="DeploymentRequestDto.Force"/>
     public bool IsForced { get; init; }
 
-    /// <summary>Selects the refusals that do not stop the deployment.</summary>
+    /// <summary>Selects the errors that do not stop the deployment.</summary>
     public Func<CliException, bool>? Tolerates { get; init; }
 
-    /// <summary>Adds advice to a refusal, or gives it the exit code that scripts expect.</summary>
+    /// <summary>Adds advice to an error, or gives it the exit code that scripts expect.</summary>
     public Func<CliException, CliException> MapError { get; init; } = error => error;
 
     /// <summary>Set by the validation, and again by the submission.</summary>
     public DeploymentResultDto? Result { get; set; }
 
-    /// <summary>For an object that a role cannot apply, <c>apply</c> exits as for an invalid one.</summary>
+    /// <summary>Gives a permission error the exit code that <c>apply</c> has for an invalid object.</summary>
     public static CliException NeedsAdministrator(CliException error) => error.Code == ErrorCodes.Forbidden
         ? new(ExitCode.Failed, error.Message, null, "Ask an administrator to apply it.") { Code = error.Code }
         : error;

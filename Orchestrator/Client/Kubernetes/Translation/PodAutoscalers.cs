@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Translates HorizontalPodAutoscalers into the autoscaling options. Needs the workloads' domains.</summary>
+/// <summary>Translates HorizontalPodAutoscalers into autoscaling options. Runs after Ingresses set domains.</summary>
 internal static class PodAutoscalers
 {
     private const string Kind = "HorizontalPodAutoscaler";
@@ -47,8 +47,9 @@ internal static class PodAutoscalers
     {
         var spec = autoscaler.Spec;
         var min = spec["minReplicas"].Number ?? 1;
-        if (min == 0 && !workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)
-            && !workload.Source.Annotations[GatewayOptions.Domains.Label].Exists)
+        var hasIngress = workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)
+            || workload.Source.Annotations[GatewayOptions.Domains.Label].Exists;
+        if (min == 0 && !hasIngress)
         {
             spec["minReplicas"].Warn("1 is used: only a request to an Ingress can start a workload without pods");
             min = 1;
@@ -102,7 +103,7 @@ internal static class PodAutoscalers
         return text is null ? null : $"{name}={text}";
     }
 
-    /// <summary>Kubernetes adds up the series that the selector matches.</summary>
+    /// <summary>Builds a PromQL sum, because Kubernetes adds up the series that the selector matches.</summary>
     private static string? OfExternal(Field external, Workload workload)
     {
         var name = Either(external["metric"]["name"], external["metricName"]).Text ?? "";
@@ -151,6 +152,7 @@ internal static class PodAutoscalers
             yield return $"{direction}-tolerance={tolerance}%";
     }
 
+    /// <summary>Most fields have different names in autoscaling/v2 and in v2beta1.</summary>
     private static Field Either(Field first, Field second) => first.Exists ? first : second;
 
     /// <returns>null if the quantity is absent or invalid</returns>

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Chooses tasks to move off overloaded ("hot") nodes: hottest node first, then largest task.</summary>
+/// <summary>Chooses tasks to move off overloaded (hot) nodes: highest load score first, then largest task.</summary>
 /// <param name="services">the services that are scheduled by measured usage, and whose tasks may move</param>
 internal sealed class HotNodeRelief(
     StateSnapshot state, RebalancingRun run, RebalanceScope scope, IReadOnlyDictionary<ServiceId, Service> services,
@@ -16,7 +16,7 @@ internal sealed class HotNodeRelief(
     private readonly HashSet<Candidate> _exhausted = [];
     private int _failedNodes;
 
-    /// <summary>After planned and running moves. The low load score is used, so that a spike moves no task.</summary>
+    /// <summary>Counts planned and running moves. Uses the low estimate of the load, to ignore spikes.</summary>
     public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All.ToArray()
         .Where(node => node.Node.IsReady && node.Load!.Reading.Sample is not null)
         .Select(node => (Node: node, Score: node.Load!.LowScoreWith(default)))
@@ -60,6 +60,7 @@ internal sealed class HotNodeRelief(
         return [.. sorted.Where((_, at) => at % step == 0)];
     }
 
+    /// <summary>Excludes recently started tasks, and those whose network or volumes another task uses.</summary>
     private bool IsMovable(ServiceTask task) => services.ContainsKey(task.ServiceId) && run.MayMove(task)
         && NodeReading.HasRunSince(task, now - scope.MinAge) && state.SharersOf(task.Id).Count == 0;
 }

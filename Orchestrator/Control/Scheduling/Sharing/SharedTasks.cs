@@ -2,10 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Sharing;
 
-/// <summary>
-/// Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A sharer is a task that
-/// uses the network or volumes of another task on its node, the source.
-/// </summary>
+/// <summary>Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A sharer is a
+/// task that uses the network or volumes of another task on its node, the source.</summary>
 public static class SharedTasks
 {
     internal static GroupDependencies Of(
@@ -73,7 +71,7 @@ public static class SharedTasks
     public static bool IsStaying(ServiceTask task) => task is { NodeId: not null, Desired: <= TaskState.Complete }
         && task.Status.State.HoldsResources() && task.Eviction is null or { IsGraceful: true };
 
-    /// <summary>Whether the shared task is still active on the sharer's node.</summary>
+    /// <summary>Whether the source task is still active on the sharer's node.</summary>
     public static bool IsActiveFor(ServiceTask? shared, ServiceTask sharer) =>
         shared is not null && shared.NodeId == sharer.NodeId && IsStaying(shared);
 

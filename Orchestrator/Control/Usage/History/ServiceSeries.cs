@@ -3,10 +3,8 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>
-/// Builds one service's usage time series. A sample sums one reading of each task. A step (time bucket) combines
-/// samples and OOM kills into one history row. A mark annotates a step with its deployments and scaling.
-/// </summary>
+/// <summary>Builds one service's usage time series. A sample sums one reading of each task. A step (time bucket) merges
+/// samples and OOM kills into one history row. A mark annotates a step with its deployments and scaling.</summary>
 internal sealed class ServiceSeries(ServiceId id)
 {
     /// <summary>If a smaller share of the tasks is sampled, an extrapolated sum could mimic a change of load.</summary>

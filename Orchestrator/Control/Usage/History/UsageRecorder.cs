@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Aggregates the leader's usage snapshots into frames: the history rows of one 10 s step.</summary>
+/// <summary>Aggregates the leader's usage snapshots into frames: one 10 s time bucket (step) of all series.</summary>
 /// <param name="since">the end of the stored history: later deployments and OOM kills are not recorded yet</param>
 public sealed class UsageRecorder(DateTimeOffset since)
 {
@@ -85,6 +85,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
         sums.Add(UsageMetric.NetworkOut, host.NetworkOut);
     }
 
+    /// <summary>Updates the set of recorded services when the service table has changed.</summary>
     private void Select(StateSnapshot state)
     {
         var services = state.Services;

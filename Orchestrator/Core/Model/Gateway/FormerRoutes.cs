@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>HTTP routes that are moving to another service. The old service serves them until that is ready.</summary>
+/// <summary>HTTP routes that move to another service. The old service serves them until the new one is ready.</summary>
 [MessagePackObject]
 public sealed record FormerRoutes
 {
@@ -11,7 +11,7 @@ public sealed record FormerRoutes
     /// <summary>The service's gateway labels from before the routes were removed from its spec.</summary>
     [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
 
-    /// <summary>Other services' pending routes (host and path) that match a shorter path or wildcard of ours.</summary>
+    /// <summary>Other services' new routes (host and path) that we still serve by a shorter path or wildcard.</summary>
     [Key(2)] public ImmutableArray<string> Covered { get; init; } = [];
 
     /// <summary>The service was removed from its stack. Its tasks are not updated, and it is pruned later.</summary>

@@ -93,7 +93,7 @@ public sealed record NodeDescription
 
     [Key(2)] public NodeResources Resources { get; init; } = new();
 
-    /// <summary>Version of the runtime that starts tasks there.</summary>
+    /// <summary>Version of the runtime.</summary>
     [Key(3)] public string EngineVersion { get; init; } = "";
 
     /// <summary>Set by the host's administrator; constraints see them as <c>engine.labels.*</c>.</summary>
@@ -120,7 +120,6 @@ public sealed record NodeDescription
     /// <summary>Null from version 0.1, which does not support networks.</summary>
     [Key(11)] public NodeNetworking? Networking { get; init; }
 
-    /// <summary>The features that the node's version of swarmnet supports.</summary>
     [Key(12)] public AgentAbilities Abilities { get; init; }
 
     /// <summary>Null if there is nothing to report.</summary>
@@ -160,7 +159,7 @@ public enum AgentAbilities
     /// <summary>Applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
     TaskSockets = 1024,
 
-    /// <summary>Namespace support: separates their volumes and networks. Applies the whole security context.</summary>
+    /// <summary>Separates the volumes and networks of namespaces, and applies the whole security context.</summary>
     Teams = 4096,
 
     /// <summary>Follows <see cref="TrustSettings"/>.</summary>
@@ -199,13 +198,14 @@ public enum AgentAbilities
     /// <summary>Waits for the values of secrets with a driver; else tasks would get empty files.</summary>
     SecretDrivers = 8388608,
 
-    /// <summary>Enforces the downtime limit of a backup, and records the identity of volume copies.</summary>
+    /// <summary>Enforces the downtime limit of a backup, and records the identity of each node-local volume.</summary>
     DataSafety = 16777216,
 
-    /// <summary>Runs role probes, and resolves and routes <c>primary.SERVICE</c>.</summary>
+    /// <summary>Runs the probes that find a database's primary, and routes <c>primary.SERVICE</c> to it.</summary>
     RoleProbes = 33554432,
 
-    /// <summary>Checks repositories, copies a volume for a dump, and lets a database listen before a load.</summary>
+    /// <summary>Checks backup repositories, copies a volume to dump it, and loads a dump only once the database
+    /// accepts connections.</summary>
     SafeRestores = 67108864,
 
     /// <summary>Runs an idle program in the tasks of <c>exec --new</c>, instead of the service's command.</summary>
@@ -265,7 +265,7 @@ public enum NodeConditions
     /// <summary>The node stopped its tasks and left the cluster.</summary>
     Left = 1,
 
-    /// <summary>Unreachable for so long that it has stopped its exclusive (one per slot) tasks by itself.</summary>
+    /// <summary>Unreachable for so long that it has stopped its exclusive tasks, which must never run twice.</summary>
     Fenced = 2,
 
     /// <summary>The host closed the session, so exclusive tasks may run there without a daemon to stop them.</summary>

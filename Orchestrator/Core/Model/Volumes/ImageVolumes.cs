@@ -1,9 +1,7 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// An engine creates an anonymous volume for each <c>VOLUME</c> of an image, unless a mount has exactly that target. A
-/// mount of a parent directory does not receive the data, and the next task starts with an empty volume.
-/// </summary>
+/// <summary>An engine creates an anonymous volume for each <c>VOLUME</c> of an image, unless a mount has exactly that
+/// target. A mount of a parent directory does not get the data, and the next task starts without it.</summary>
 public static class ImageVolumes
 {
     public const int MaxPaths = 8;

@@ -17,6 +17,7 @@ internal sealed class ContainerRequest
     /// <summary>The labels are stored in the Raft log.</summary>
     private const int MaxLabelCharacters = 256 * 1024;
 
+    // Fields that refer to other containers: lists of names, and modes of the form container:NAME.
     private static readonly string[] SharedLists = ["Links", "VolumesFrom"];
     private static readonly string[] SharedModes = ["NetworkMode", "PidMode", "IpcMode"];
 
@@ -92,12 +93,18 @@ internal sealed class ContainerRequest
         $"Conflict. The container name \"/{name}\" is already in use by container \"{id}\". You have to remove (or "
         + "rename) that container to be able to reuse that name.");
 
-    /// <summary>The body for the chosen engine. Expressions move from the environment to labels.</summary>
-    /// <param name="node">its prefix is removed from the names of other containers</param>
+    /// <summary>The body for the engine of the chosen node.</summary>
     public JsonObject ToEngine(string id, string node)
     {
         var body = Body.DeepClone().AsObject();
-        var (labels, env) = (body.Map("Labels").SetItem(LabelNames.StandaloneId, id), body.Texts("Env"));
+        MoveExpressionsToLabels(body, body.Map("Labels").SetItem(LabelNames.StandaloneId, id));
+        RemoveNodePrefixes(body, node);
+        return body;
+    }
+
+    private static void MoveExpressionsToLabels(JsonObject body, ImmutableSortedDictionary<string, string> labels)
+    {
+        var env = body.Texts("Env");
         foreach (var (prefix, label) in ExpressionLabels)
         {
             var entries = env.Where(entry => entry.StartsWith(prefix, StringComparison.Ordinal)).ToArray();
@@ -106,9 +113,15 @@ internal sealed class ContainerRequest
             var earlier = labels.TryGetValue(label, out var list) ? OptionTypes.JsonList.Parse(list).Value : [];
             labels = labels.SetItem(
                 label, earlier.Union(entries.Select(entry => entry[prefix.Length..])).ToJson().ToJsonString());
-            body.Set("Env", (env = env.RemoveAll(entries.Contains)).ToJson());
+            env = env.RemoveAll(entries.Contains);
+            body.Set("Env", env.ToJson());
         }
         body.Set("Labels", labels.ToJson());
+    }
+
+    /// <summary>Clients may name another container <c>NODE/NAME</c>, but its engine knows only NAME.</summary>
+    private static void RemoveNodePrefixes(JsonObject body, string node)
+    {
         var holders = EndpointsOf(body).Members().Select(endpoint => endpoint.Value).Append(body.Field("HostConfig"));
         foreach (var holder in holders.OfType<JsonObject>())
         {
@@ -117,7 +130,6 @@ internal sealed class ContainerRequest
             foreach (var mode in SharedModes.Where(mode => holder.Field(mode) is not null))
                 holder.Set(mode, holder.Text(mode).Replace($"{SharedPrefix}{node}/", SharedPrefix));
         }
-        return body;
 
         static string Without(string prefix, string text)
         {

@@ -86,10 +86,8 @@ internal static class EngineProxy
         return request;
     }
 
-    /// <summary>
-    /// HttpClient joins the values of a repeated header with commas, but BuildKit expects one on each line. Kestrel
-    /// has rejected values with line breaks of their own.
-    /// </summary>
+    /// <summary>HttpClient joins the values of a repeated header with commas, but BuildKit expects one per line.
+    /// Kestrel has already rejected values that contain line breaks.</summary>
     private static string AsLines(string name, IEnumerable<string?> values) => string.Join($"\r\n{name}: ", values);
 
     private static async Task RelayAsync(HttpContext http, HttpResponseMessage response)

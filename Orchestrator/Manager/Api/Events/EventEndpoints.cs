@@ -18,11 +18,18 @@ internal sealed class EventEndpoints(ApiContext context)
     private async Task StreamAsync(HttpContext http)
     {
         using var writer = new EventWriter(http);
-        if (!EngineEventFollower.IsRequested(http, context.Engines.For(http), ListFilters.Unchecked(http)))
-        {
-            await context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct));
-            return;
-        }
+        if (EngineEventFollower.IsRequested(http, context.Engines.For(http), ListFilters.Unchecked(http)))
+            await StreamMergedEventsAsync(http, writer);
+        else
+            await StreamClusterEventsAsync(http, writer);
+    }
+
+    private Task StreamClusterEventsAsync(HttpContext http, EventWriter writer) =>
+        context.WhileManagerAsync(http, (manager, ct) => WriteClusterEventsAsync(http, manager, writer, ct));
+
+    /// <summary>Streams the events of the cluster and the engines until both end, or until one fails.</summary>
+    private async Task StreamMergedEventsAsync(HttpContext http, EventWriter writer)
+    {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var engines = new EngineEventFollower(http, context, item => writer.WriteAsync(
             buffer => Respond.Write(buffer, item, JsonTreeContext.Default.JsonNode), lifetime.Token));
@@ -30,9 +37,7 @@ internal sealed class EventEndpoints(ApiContext context)
         try
         {
             await engines.StartAsync(lifetime.Token);
-            sources.Add(context.Manager is null
-                ? writer.BeginAsync()
-                : context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct)));
+            sources.Add(context.Manager is null ? writer.BeginAsync() : StreamClusterEventsAsync(http, writer));
             sources.Add(engines.RunAsync(lifetime.Token));
             await foreach (var source in Task.WhenEach(sources))
                 await source;
@@ -41,7 +46,7 @@ internal sealed class EventEndpoints(ApiContext context)
         {
             await lifetime.CancelAsync();
             if (!sources[0].IsCompleted)
-                http.Abort(); // ends the cluster's events
+                http.Abort(); // the cluster's stream does not observe the lifetime token
             throw;
         }
         finally
@@ -52,7 +57,7 @@ internal sealed class EventEndpoints(ApiContext context)
         }
     }
 
-    private static async Task StreamAsync(
+    private static async Task WriteClusterEventsAsync(
         HttpContext http, ManagerContext manager, EventWriter writer, CancellationToken ct)
     {
         var filter = new EventFilter(ListFilters.Of(http, EventFilter.Keys), http.Flag("tasks"));

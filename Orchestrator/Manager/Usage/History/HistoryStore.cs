@@ -5,10 +5,8 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>
-/// This manager's copy of the usage history. A tier is one resolution, and a frame holds the rows of one time step.
-/// Thread-safe; readers do not wait for writers. A disk error is logged and leaves a gap, and is never thrown.
-/// </summary>
+/// <summary>This manager's usage time series. A tier is one resolution, and a frame holds the rows of one time bucket.
+/// Thread-safe; readers do not wait for writers. A disk error is logged and leaves a gap, but is not thrown.</summary>
 internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
 {
     /// <summary>Frames of the finest tier up to this size are written once a minute, to spare flash storage.</summary>
@@ -68,7 +66,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
     }
 
-    /// <summary>Replaces the content of the list with the intact rows of a frame.</summary>
+    /// <summary>Replaces the content of the list with the rows of a frame whose checksum is valid.</summary>
     public void ReadFrame(HistoryTier tier, long start, List<HistoryRow> rows)
     {
         rows.Clear();
@@ -114,13 +112,13 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         void Collect(HistoryTier source, long begin, long end)
         {
             for (var start = begin; start < end; start += source.Step)
-                if (Has(source, start))
-                {
-                    if (Find(source, start, key, ref position) is { } row)
-                        parts.Add(row);
-                }
-                else if (source.Finer is { } finer && now - start < finer.Retention + source.Step)
+            {
+                var isStored = Has(source, start);
+                if (isStored && Find(source, start, key, ref position) is { } row)
+                    parts.Add(row);
+                if (!isStored && source.Finer is { } finer && now - start < finer.Retention + source.Step)
                     Collect(finer, start, start + source.Step);
+            }
         }
     }
 

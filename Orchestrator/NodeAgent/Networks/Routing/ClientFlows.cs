@@ -31,47 +31,48 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">addresses of tasks that still run, but no longer serve</param>
     /// <param name="isRemoved">whether the connection's task is removed; its entry is deleted after a reset</param>
-    /// <param name="redirected">addresses of removed tasks, whose node may have redirected their clients</param>
+    /// <param name="redirected">addresses of removed tasks, whose node may forward their clients elsewhere</param>
     /// <returns>those of <paramref name="redirected"/> that have open connections, which are kept</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
         string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isRemoved,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
-        // Skip connections to outside servers: one may have an address in the subnet of a network that its client is
-        // not on. A task's call to a published port has the same mark, but its destination is translated.
-        var flows = Array.FindAll(
-            await _table.ListAsync(family, ct),
-            flow => flow.Mark != RouterRules.OutboundMark || !flow.Server.Equals(flow.Destination));
-        // A removed task's address stays in use while it has open connections through a published port.
-        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpen(flow))
-            .Where(flow => OverlayAddresses.IsDnatTarget(flow.Destination)).Select(flow => flow.Server).ToHashSet();
-        var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark
+        var flows = Array.FindAll(await _table.ListAsync(family, ct), flow => !IsToOutsideServer(flow));
+        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
+            .Select(flow => flow.Server).ToHashSet();
+        var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark // set by RefuseOthersAsync
             || (!inUse.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
-
-        // A challenge (RFC 5961) makes an idle client send a segment, which gets a reset if its connection is dead.
-        // Connections to addresses in use are challenged too, because the task's host may have rebooted.
         var resets = _resets[family];
-        var waiting = _table.AwaitingServer(
-            Array.FindAll(flows, flow => dead.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
-        var toChallenge = resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
+        var toChallenge = DueChallenges(resets, flows, dead, inUse);
+
         // Deleting a live entry moves its client to another task. That is done only for UDP and unanswered handshakes.
-        var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
+        var movable = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
-            family, [.. dead.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);
+            family, [.. dead.Where(flow => !resets.Contains(flow)), .. movable.Where(flow => flow.IsUdp)], ct);
         ChallengeSegments.Send(netns, toChallenge);
-        if (Array.FindAll(moved, flow => flow.State == Unanswered) is { Length: > 0 } unanswered)
-        {
-            await Task.Delay(HandshakeTime, time, ct);
-            _table.DeleteUnanswered(unanswered);
-        }
+        await DeleteLostHandshakesAsync(Array.FindAll(movable, flow => flow.State == Unanswered), ct);
         return inUse;
     }
 
-    /// <summary>
-    /// Refuses the connections through these virtual addresses to any other server. <see cref="EndAsync"/> then resets
-    /// them without a delay.
-    /// </summary>
+    /// <summary>A challenge (RFC 5961) makes an idle client send a segment, which gets a reset if its connection is
+    /// dead. Connections to addresses in use are challenged too, because the task's host may have rebooted.</summary>
+    private List<Flow> DueChallenges(ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> inUse)
+    {
+        var waiting = _table.AwaitingServer(
+            Array.FindAll(flows, flow => dead.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
+        return resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
+    }
+
+    private async Task DeleteLostHandshakesAsync(Flow[] unanswered, CancellationToken ct)
+    {
+        if (unanswered.Length == 0)
+            return;
+        await Task.Delay(HandshakeTime, time, ct);
+        _table.DeleteUnanswered(unanswered);
+    }
+
+    /// <summary>Marks the connections of a virtual IP to any other server, for an immediate reset.</summary>
     /// <param name="servers">the only valid server (the primary task) of each virtual address</param>
     /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
     internal async Task RefuseOthersAsync(
@@ -97,7 +98,13 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         await _table.DeleteAsync(family, [.. changed], ct);
     }
 
+    /// <summary>An outside server may have an address in the subnet of a network that its client is not on. A task's
+    /// call to a published port has the same mark, but its destination is translated.</summary>
+    private static bool IsToOutsideServer(Flow flow) =>
+        flow.Mark == RouterRules.OutboundMark && flow.Server.Equals(flow.Destination);
+
     /// <summary>An unanswered connection counts too: its handshake may complete at any moment.</summary>
-    private static bool IsOpen(Flow flow) =>
-        flow.State is Unanswered or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK";
+    private static bool IsOpenThroughPublishedPort(Flow flow) =>
+        flow.State is Unanswered or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK"
+        && OverlayAddresses.IsDnatTarget(flow.Destination);
 }

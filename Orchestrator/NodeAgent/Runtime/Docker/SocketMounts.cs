@@ -4,10 +4,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// A bind mount pins the socket's inode, and each start of the daemon creates a new one. This replaces the stale mounts
-/// inside the running containers.
-/// </summary>
+/// <summary>Replaces stale mounts of the daemon's socket in running containers. A bind mount pins the socket's inode,
+/// and each start of the daemon creates a new one.</summary>
 public sealed partial class SocketMounts(EngineClient client, TaskSockets sockets, TimeProvider time, ILogger log)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15), Jitter: 0);

@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <summary>
 /// Starts a task's program in its own Linux namespaces. Only a temporary thread of the shim, the task's supervisor,
 /// enters them. So the shim keeps the host's mounts and network, and the network namespace ends with the task.
-/// As with <c>docker run --network</c>, a sandbox is Host, Joined (overlay), Alone (none) or Shared (container:OWNER).
+/// The kinds of sandbox match <c>docker run --network</c>: Host, Joined (overlay), Alone (none), Shared (container:X).
 /// </summary>
 internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 {
@@ -23,10 +23,8 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     /// <summary>nscd resolves names with the host's settings. With its socket hidden, libc queries DNS.</summary>
     private const string NscdDirectory = "/run/nscd";
 
-    /// <summary>
-    /// systemd-resolved, hidden for the same reason. <see cref="ResolverPath"/> often links to a file here, which is
-    /// replaced when host interfaces change. That would drop a mount on the file, but not one on the directory.
-    /// </summary>
+    /// <summary>Hidden like nscd. <see cref="ResolverPath"/> often links to a file here, which systemd-resolved
+    /// replaces when interfaces change. That would drop a mount on the file, but not one on the directory.</summary>
     private const string ResolvedDirectory = "/run/systemd/resolve";
 
     private static readonly ImmutableArray<string> ResolvedFiles = ["resolv.conf", "stub-resolv.conf"];
@@ -136,6 +134,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         Check(LibC.mount("none", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null), "isolate the task's mounts");
     }
 
+    /// <summary>The namespaces of the task whose network this task shares; null if its spec is gone.</summary>
     private TaskNamespaces? Owner()
     {
         var ownerDirectory = TaskDirectory.SiblingOf(directory, plan.Owner);
@@ -158,10 +157,8 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             Bind(source, target);
     }
 
-    /// <summary>
-    /// Sends the daemon this thread's ID, and waits until it confirms that the namespace is attached to its networks.
-    /// Then the task starts even if the daemon is killed. Otherwise the shim exits, and the next daemon starts over.
-    /// </summary>
+    /// <summary>Sends the daemon this thread's ID, and waits until it confirms that the networks are attached. Then the
+    /// task starts even if the daemon is killed. Otherwise the shim exits, and the next daemon starts over.</summary>
     private static bool AwaitConfirmation()
     {
         WriteLine(StandardOutput, Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget) ?? "");
@@ -193,7 +190,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         return true;
     }
 
-    /// <summary>Moves the calling thread to the network namespace and the trusted mounts of a process.</summary>
+    /// <summary>Enters a process's network namespace, and its mounts if <see cref="OpenTrustedMounts"/> can.</summary>
     internal static void EnterProcess(int pid)
     {
         Check(LibC.unshare(LibC.CLONE_FS), "unshare the supervisor's working directory");
@@ -203,10 +200,8 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             Enter(mounts, LibC.CLONE_NEWNS);
     }
 
-    /// <summary>
-    /// An unprivileged task can move to a user namespace of its own, and mount its files over the programs that root
-    /// would run there. Enter the returned handle, not the path: the task can move after this check.
-    /// </summary>
+    /// <summary>An unprivileged task can move to its own user namespace, and mount its files over programs that root
+    /// would run there. Enter the returned handle, not the path: the task can move after this check.</summary>
     /// <returns>null when the mount namespace belongs to another user namespace than ours</returns>
     internal static SafeFileHandle? OpenTrustedMounts(int pid)
     {

@@ -4,10 +4,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Under systemd, task cgroups go in a separate delegated scope. They cannot be in the daemon's unit: tasks outlive
-/// the daemon, and a unit cannot restart while its cgroup has children with limits.
-/// </summary>
+/// <summary>Under systemd, task cgroups go in a delegated scope outside the daemon's unit: tasks outlive the daemon,
+/// and a unit cannot restart while its cgroup has children with limits.</summary>
 internal static class TasksScope
 {
     private const string Name = "swarmnet-tasks";

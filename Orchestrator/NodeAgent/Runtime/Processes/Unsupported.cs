@@ -24,8 +24,8 @@ internal static class Unsupported
         RejectIf(spec.Hosts.Any(line => line.TrimStart().StartsWith(HostGateway, StringComparison.Ordinal)),
             $"the host's address as {HostGateway}");
         RejectIf(!spec.Hosts.IsEmpty && sandbox.Hosts.IsEmpty, "extra hosts without networks");
-        RejectIf(spec.Dns is { } dns && sandbox.ResolverFile.Length == 0 && !(dns.Nameservers.IsEmpty && dns.Search.IsEmpty
-            && dns.Options.IsEmpty), "DNS settings without networks");
+        var hasDns = spec.Dns is { } dns && !(dns.Nameservers.IsEmpty && dns.Search.IsEmpty && dns.Options.IsEmpty);
+        RejectIf(hasDns && sandbox.ResolverFile.Length == 0, "DNS settings without networks");
     }
 
     /// <inheritdoc cref="Check(ContainerSpec, SandboxPlan)"/>

@@ -5,10 +5,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>
-/// A deployment converts relative bind mounts (project paths) to volumes or uploaded files. Rejects a bind mount that
-/// would hide that data: Docker's client and releases before 0.4 send <c>./data</c> as a bind mount. Pure.
-/// </summary>
+/// <summary>A relative bind mount (<c>./data</c>) is deployed as a volume, or as files uploaded in a secret. Rejects a
+/// real bind mount that would hide that data, as Docker's client and releases before 0.4 send it. Pure.</summary>
 internal static class PathVolumeAdmission
 {
     private const int MaxDepth = 16;
@@ -21,13 +19,13 @@ internal static class PathVolumeAdmission
                 continue;
             var old = state.Service(next.Id)?.Spec;
             if (old is not null)
-                Admit(old, next.Spec);
+                RejectVolumeReplacedByBind(old, next.Spec);
             if (userAgent != UserAgents.Swarmnet && StackObjects.StackOf(next) is { } stack)
                 AdmitOlderClient(state.In(next.Namespace), stack, old, next.Spec);
         }
     }
 
-    /// <summary>Such a client sends only the absolute path, so a project path is recognized by its suffix.</summary>
+    /// <summary>Rejects a new bind mount at the target of an upload, or of a path whose data is stored.</summary>
     private static void AdmitOlderClient(StateSnapshot state, string stack, ServiceSpec? old, ServiceSpec next)
     {
         var known = (old?.Template.AllMounts() ?? []).Select(mount => mount.Source).ToHashSet();
@@ -50,6 +48,7 @@ internal static class PathVolumeAdmission
         }
     }
 
+    /// <summary>The client sends an absolute path, so any of its suffixes may be the relative path.</summary>
     private static IEnumerable<string> CandidateNames(string stack, string source)
     {
         var suffix = "";
@@ -64,7 +63,7 @@ internal static class PathVolumeAdmission
         }
     }
 
-    private static void Admit(ServiceSpec old, ServiceSpec next)
+    private static void RejectVolumeReplacedByBind(ServiceSpec old, ServiceSpec next)
     {
         var mounts = next.Template.AllMounts();
         foreach (var volume in old.Template.AllMounts())
