@@ -1,7 +1,6 @@
 namespace Orchestrator.Client.CommandLine;
 
 /// <summary>The error of any failed command: a message, its context and a suggested fix.</summary>
-/// <param name="exitCode">one of <see cref="CommandLine.ExitCode"/></param>
 /// <param name="message">one sentence without a full stop</param>
 /// <param name="where">the address, flag or object concerned; null if <paramref name="message"/> names it</param>
 /// <param name="fix">a suggested command or a hint; null if there is none</param>

@@ -203,7 +203,6 @@ internal static class ListFlags
     private static string NormalizePath(string text) =>
         "/" + string.Join('/', text.Split('/', StringSplitOptions.RemoveEmptyEntries));
 
-    /// <param name="text">with or without <c>spread=</c></param>
     private static string NormalizeSpread(string text) => NodeAttribute.CanonicalKey(
         (text.StartsWith("spread=", StringComparison.OrdinalIgnoreCase) ? text["spread=".Length..] : text).Trim());
 

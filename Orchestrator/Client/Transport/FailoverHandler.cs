@@ -42,20 +42,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
             var host = await _managers.ChooseAsync(!isRead, (peer, stop) => ProbeAsync(peer, token, stop), ct);
             var isLast = target.Hosts.Count == 1 || attempt > target.Hosts.Count;
             SetDestination(request, host, path, token);
-            HttpResponseMessage? response = null;
-            ManagerFailure? failure;
-            try
-            {
-                var isWatched = isRead && !isLast;
-                response = await (isWatched
-                    ? FetchWithWatchdogAsync(request, host, token, ct)
-                    : FetchAsync(request, ct));
-                failure = await ManagerFailure.OfAsync(host, response, ct);
-            }
-            catch (Exception e) when (ManagerFailure.IsTransportError(e) && !ct.IsCancellationRequested)
-            {
-                failure = ManagerFailure.Of(host, e);
-            }
+            var (response, failure) = await TrySendAsync(request, host, token, hasWatchdog: isRead && !isLast, ct);
             if (failure is null)
             {
                 _managers.Confirm(host);
@@ -70,6 +57,21 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
             if (isLast)
                 return response ?? throw ManagerFailure.Unreachable(target, [failure]);
             response?.Dispose();
+        }
+    }
+
+    private async Task<(HttpResponseMessage? Response, ManagerFailure? Failure)> TrySendAsync(
+        HttpRequestMessage request, string host, string? token, bool hasWatchdog, CancellationToken ct)
+    {
+        HttpResponseMessage? response = null;
+        try
+        {
+            response = await (hasWatchdog ? FetchWithWatchdogAsync(request, host, token, ct) : FetchAsync(request, ct));
+            return (response, await ManagerFailure.OfAsync(host, response, ct));
+        }
+        catch (Exception e) when (ManagerFailure.IsTransportError(e) && !ct.IsCancellationRequested)
+        {
+            return (response, ManagerFailure.Of(host, e));
         }
     }
 

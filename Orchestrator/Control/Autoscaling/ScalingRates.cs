@@ -2,7 +2,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling;
 
-/// <summary>Applies a policy's rates to the recent changes of a replica count.</summary>
+/// <summary>Limits how fast a replica count changes, like the scaling policies of a HorizontalPodAutoscaler.</summary>
 internal sealed class ScalingRates(AutoscalePolicy policy)
 {
     private readonly TimeSpan _retention = policy.Up.Rates.Concat(policy.Down.Rates).Max(rate => rate.Period);

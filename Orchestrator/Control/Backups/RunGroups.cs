@@ -4,12 +4,12 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Consistency groups: volumes that the same tasks write to (siblings) are backed up or restored together, with one run
-/// for each volume. A snapshot's partners are the other volumes of its group. Pure.
+/// Consistency groups, like a VolumeGroupSnapshot: volumes that the same tasks write to (siblings) are backed up or
+/// restored together, with one run for each volume. Pure.
 /// </summary>
 public static class RunGroups
 {
-    /// <summary>Limited because each snapshot has its partners' names in its tags.</summary>
+    /// <summary>Limited because each snapshot has the names of the group's other volumes in its tags.</summary>
     public const int MaxVolumes = 100;
 
     /// <returns>the run that started the group, then the others; only the run itself if it has no group</returns>
@@ -36,10 +36,10 @@ public static class RunGroups
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
         var names = Array.ConvertAll(runs, entry => entry.Volume);
         var siblings = new VolumeSiblings(state, ns);
-        // Partners come from the repository, because a restored cluster state lacks the later runs.
+        // The earlier members come from the restic repository, because a restored cluster state lacks later runs.
         var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
             .ToArray();
-        // If no service mounts these volumes, the partners that are also unmounted stand in for the siblings.
+        // If no service mounts these volumes, they have no siblings, so the unmounted earlier members count instead.
         var ofRemovedService = names.Any(IsMounted) ? [] : partners.Where(name => !IsMounted(name));
         return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)
             .FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
@@ -55,10 +55,7 @@ public static class RunGroups
             || catalog.BackupsOf(ns, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 });
     }
 
-    /// <summary>
-    /// The group that starts with a queued run; not stored yet. A backup that stops the tasks also covers the siblings:
-    /// it uses their queued backups, or creates new ones.
-    /// </summary>
+    /// <summary>A queued run's group, not stored yet. A backup that stops the tasks also covers the siblings.</summary>
     public static BackupRun[] Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
         if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop

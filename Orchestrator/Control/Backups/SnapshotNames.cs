@@ -2,8 +2,8 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// The host names, tags and file names of restic snapshots. Users rely on them with plain restic: never change one.
-/// A lineage identifies a volume's data: a move keeps it, and a reset to an empty volume starts a new one. A set is a
-/// consistency group: the snapshots taken during one stop of the tasks. A volume's partners are the others in its set.
+/// A lineage identifies a volume's data: a move keeps it, and a reset to an empty volume starts a new one. A
+/// consistency group is the snapshots taken during one stop of the tasks; a volume's partners are its other members.
 /// </summary>
 public static class SnapshotNames
 {
@@ -35,7 +35,7 @@ public static class SnapshotNames
 
     public static string FileOf(BackupRun run) => run.IsCluster ? "cluster.bak" : "dump";
 
-    /// <summary>Retention applies to these only, so a cluster never prunes the backups of another.</summary>
+    /// <summary>Retention applies only to snapshots with these tags, so no cluster prunes another's backups.</summary>
     public static ImmutableArray<string> OwnerTags(Cluster cluster) =>
         [ResticSnapshot.Tag, ClusterPrefix + new BackupOwners(cluster).CurrentId];
 
@@ -82,16 +82,17 @@ public static class SnapshotNames
     public static string LineageOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).FirstOrDefault()
         ?? snapshot.Id[..Math.Min(LineageLength, snapshot.Id.Length)];
 
-    /// <returns>the lineage that counted as good when the snapshot was taken; null if that was its own</returns>
+    /// <returns>the lineage of the last known good data, if the snapshot has other data; otherwise null</returns>
     public static string? ReplacedLineageOf(ResticSnapshot snapshot) =>
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 
     /// <returns>equal for the snapshots of one stop; null for a volume that was saved alone</returns>
     public static string? SetOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SetPrefix).FirstOrDefault();
 
-    /// <summary>Plain names of the other volumes of its set.</summary>
+    /// <summary>The volume names have no namespace prefix.</summary>
     public static IEnumerable<string> PartnersOf(ResticSnapshot snapshot) => ValuesOf(snapshot, PartnerPrefix);
 
+    /// <summary>The group's size exceeds the partner tags, so an old agent has truncated the list.</summary>
     public static bool HasUnlistedPartners(ResticSnapshot snapshot) =>
         SetOf(snapshot)?.EndsWith($"/{PartnersOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 

@@ -24,6 +24,7 @@ public static class DatabasePeers
         var isPeer = Array.Exists(peers, one => one.Id == service.Id);
         return isPeer ? [.. peers.Where(one => one.Id != service.Id)] : [];
 
+        // Services that write to one volume or path share their data, so they are not replicas of each other.
         bool HasOwnData(Service one) =>
             DataOf(one).Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other)));
     }

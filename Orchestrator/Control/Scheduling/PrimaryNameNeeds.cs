@@ -3,15 +3,15 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The DNS name <c>primary.SERVICE</c> leads to a replicated database's primary. Nodes before version 0.4 forward it to
-/// upstream DNS, so tasks on a network with such a name must avoid these nodes. Pure.
+/// The agent feature that a task requires if its network has a DNS name <c>primary.SERVICE</c>, which resolves to a
+/// replicated database's primary. Agents before version 0.4 would forward that name to upstream DNS. Pure.
 /// </summary>
 internal static class PrimaryNameNeeds
 {
     public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
         foreach (var network in networks)
-            if (state.Unscoped.Claims.StartingWith(Claim.OnPrimaries(network.Id)).Any())
+            if (state.Unscoped.Claims.StartingWith(Claim.OnPrimaries(network.Id)).Any()) // an index of these names
                 return AgentAbilities.RoleProbes;
         return AgentAbilities.None;
     }

@@ -16,15 +16,15 @@ internal sealed class LocalHandovers(TaskPlan plan)
     public static bool HasStarted(ServiceTask task) =>
         task is { StartsAfter: not null, Status.State: TaskState.Starting or TaskState.Running };
 
-    /// <returns>for a task that is ready to start: the only other task of its slot, if that stops on its node</returns>
+    /// <returns>the only other unfinished task of the slot, if it is stopping on the same node; else null</returns>
     public ServiceTask? PredecessorOf(ServiceTask task)
     {
         var state = plan.State;
-        if (state.Format < Formats.DataSafety || task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id })
+        if (task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id }) // only jobs have a run number
             return null;
-        if (state.Node(id) is not { IsDown: false } node
-            || !node.Description.Abilities.HasFlag(AgentAbilities.DataSafety)
-            || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
+        var isSupported = state.Format >= Formats.DataSafety && state.Node(id) is { IsDown: false } node
+            && node.Description.Abilities.HasFlag(AgentAbilities.DataSafety); // version 0.4 or later
+        if (!isSupported || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
             return null;
         var others = Unfinished[task.SlotKey].Where(other => other.Id != task.Id).ToArray();
         return others is [{ Desired: > TaskState.Complete } old] && old.NodeId == id ? old : null;

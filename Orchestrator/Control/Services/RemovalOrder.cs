@@ -40,7 +40,7 @@ public static class RemovalOrder
         last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < MaxWait && !IsReplaced(state, last)
         && Dependents.RevisionsOf(state, last).Any(dependent => WaitsFor(state, last, dependent, stop.RemovedAt, now));
 
-    /// <summary>The ids of the removed services whose stop is deferred.</summary>
+    /// <summary>The IDs of removed services whose stop is deferred. Equal counts mean that none was removed.</summary>
     public static IEnumerable<string> Waiting(StateSnapshot state) => state.ByService.Count == state.Services.Count
         ? []
         : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id)
@@ -82,9 +82,13 @@ public static class RemovalOrder
         if (dependent.DeferredStop is not null)
             return true;
         var grace = state.StopGraceOf(dependent.ServiceId) ?? Defaults.StopGracePeriod;
-        return state.TasksOf(dependent.ServiceId).Values.Any(task =>
-            task.Status.State is TaskState.Starting or TaskState.Running && !NodeFitness.IsLost(state, task)
-            && (task.Desired <= TaskState.Complete || now - task.Meta.UpdatedAt - StopMargin < grace));
+        return state.TasksOf(dependent.ServiceId).Values.Any(task => IsRunningOnLiveNode(task) && !IsHung(task));
+
+        bool IsRunningOnLiveNode(ServiceTask task) =>
+            task.Status.State is TaskState.Starting or TaskState.Running && !NodeFitness.IsLost(state, task);
+
+        bool IsHung(ServiceTask task) =>
+            task.Desired > TaskState.Complete && now - task.Meta.UpdatedAt - StopMargin >= grace;
     }
 
     private static string? StackOf(ServiceRevision last) => last.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);

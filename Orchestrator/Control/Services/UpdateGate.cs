@@ -5,15 +5,14 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Delays an update until the jobs that the service depends on have completed their new run. Nothing is stored: the
-/// update continues as soon as a run succeeds. A rollback waits only for <see cref="Service.AwaitedTasks"/>. Pure.
+/// Delays an update until the jobs in the service's <c>depends_on</c> have completed their new run, and until one-shot
+/// tasks of an earlier deployment, such as a migration, have ended. A rollback waits only for the latter. Nothing is
+/// stored: the update continues as soon as a run succeeds. Pure.
 /// </summary>
 public static class UpdateGate
 {
-    /// <summary>Also true for a service that its stack has dropped and that only serves its old HTTP routes.</summary>
     public static bool IsBlocked(StateSnapshot state, Service service) =>
-        AwaitedJobs(state, service).Any() || AwaitedOneShot(state, service) is not null
-        || service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
+        AwaitedJobs(state, service).Any() || AwaitedOneShot(state, service) is not null || AwaitsPruning(service);
 
     /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
@@ -34,12 +33,17 @@ public static class UpdateGate
     /// <summary>The jobs that the update waits for. Only an update that changes the task template waits.</summary>
     public static IEnumerable<Service> AwaitedJobs(StateSnapshot state, Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
-            ? ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
-                .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>()
-                .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
+            ? RequiredJobs(state, service).Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
 
-    /// <summary>Describes the running task of an earlier deployment, such as a migration, that must end.</summary>
+    private static IEnumerable<Service> RequiredJobs(StateSnapshot state, Service service) =>
+        ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
+            .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>();
+
+    /// <summary>The service was removed from its stack, and only serves HTTP routes until another takes over.</summary>
+    private static bool AwaitsPruning(Service service) =>
+        service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
+
     private static string? AwaitedOneShot(StateSnapshot state, Service service) =>
         service.UpdateStatus is { IsInProgress: true } ? OneShots.AwaitedBy(state, service) : null;
 
@@ -73,15 +77,15 @@ public static class UpdateGate
             return JobOutcome.Failed;
         var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
         if (active.Count == 0)
-            return service.Spec.Mode.Kind == ModeKind.Replicated && state.ReplicasOf(service) == 0
-                ? JobOutcome.Complete
-                : JobOutcome.Open;
+            return IsScaledToZero(state, service) ? JobOutcome.Complete : JobOutcome.Open;
         var current = active.FindAll(new UpToDate(state, service).Includes);
         if (current.Count(task => task.Status.State == TaskState.Complete) == active.Count)
             return JobOutcome.Complete;
-        return service.UpdateStatus is { HasFailed: true }
-            || current.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(state, task))
-            ? JobOutcome.Failed
-            : JobOutcome.Open;
+        var hasFailed = service.UpdateStatus is { HasFailed: true }
+            || current.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(state, task));
+        return hasFailed ? JobOutcome.Failed : JobOutcome.Open;
     }
+
+    private static bool IsScaledToZero(StateSnapshot state, Service service) =>
+        service.Spec.Mode.Kind == ModeKind.Replicated && state.ReplicasOf(service) == 0;
 }

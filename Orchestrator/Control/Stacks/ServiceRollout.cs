@@ -38,12 +38,13 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     public Service Service => service;
 
-    /// <summary>The deployment prunes services afterwards, so new tasks are monitored as in an update.</summary>
+    /// <summary>The stack deployment prunes services afterwards, so the update's monitor period applies.</summary>
     public bool IsMonitored { get; init; }
 
     /// <summary>The current version's tasks that are desired to run.</summary>
     public List<ServiceTask> Tasks => field ??= Active.FindAll(new UpToDate(_state, service).Includes);
 
+    /// <summary>The tasks of any version that are desired to run, except a global service's on down nodes.</summary>
     private List<ServiceTask> Active => field ??=
     [
         .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
@@ -71,15 +72,13 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
-    /// <summary>
-    /// How long a task must run to count as stable. The monitor period applies if it is set, or if pruning or a switch
-    /// of routes follows; but not after a rolling update, which has already waited for it.
-    /// </summary>
+    /// <summary>Pruning or a switch of HTTP routes follows, or the user has set a monitor period.</summary>
+    private bool NeedsMonitoring =>
+        IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null;
+
+    /// <summary>How long a task must run to be stable. A rolling update has already monitored its tasks.</summary>
     private TimeSpan MinRunTime =>
-        (IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null)
-        && service.UpdateStatus is null && Monitor > StableTime
-            ? Monitor
-            : StableTime;
+        NeedsMonitoring && service.UpdateStatus is null && Monitor > StableTime ? Monitor : StableTime;
 
     private string? AwaitedJobReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
 
@@ -100,30 +99,34 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     {
         if (Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task)) is { } ended)
             return new(RolloutStage.Failed, $"task {ended.Id} has failed and is not restarted: {ended.Status.Error}");
-        if (Tasks.Count < Active.Count || !Tasks.TrueForAll(IsReadyOrDone)
-            || _state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task)))
+        if (!AreAllTasksReplacedAndReady())
             return new(RolloutStage.Pending, AwaitedJobReason ?? "");
         var stableAt = Tasks.Where(task => task.Status.IsServing)
             .Max(task => HasCrashed(task) ? RecoveredAt(task) : task.RunningSince + MinRunTime);
         if (stableAt > context.Now)
             return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
-        var isComplete = service.Spec.Mode.IsPerNode
-            ? ServiceReconciler.Decide(context with { State = _state.Unscoped }, service.Id).Changes.IsEmpty
-            : (ulong)Tasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
-        return isComplete ? RolloutStatus.Ready : RolloutStatus.Pending;
+        return HasAllTasks() ? RolloutStatus.Ready : RolloutStatus.Pending;
     }
 
-    /// <summary>A migration must run to completion. Any other task may also be ready on a live node.</summary>
+    private bool AreAllTasksReplacedAndReady() => Tasks.Count >= Active.Count && Tasks.TrueForAll(IsReadyOrDone)
+        && !_state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task));
+
+    /// <summary>A global service has no replica count, so its reconciler must have nothing left to do.</summary>
+    private bool HasAllTasks() => service.Spec.Mode.IsPerNode
+        ? ServiceReconciler.Decide(context with { State = _state.Unscoped }, service.Id).Changes.IsEmpty
+        : (ulong)Tasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
+
+    /// <summary>A migration (others await its completion) must finish. Other tasks may also be serving.</summary>
     private bool IsReadyOrDone(ServiceTask task) => task.Status.State == TaskState.Complete
         ? Restarts.IsFinal(_state, task)
         : task.Status.IsServing && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
 
-    /// <summary>Restarted in place or replaced after a crash: during this deployment, or replaced repeatedly.</summary>
+    /// <summary>The container was restarted or replaced during this deployment, or was replaced repeatedly.</summary>
     private bool HasCrashed(ServiceTask task) => task.Status.Restarts > 0
         ? task.Meta.UpdatedAt > since
         : task.Restart is { Failures: > 0 } restart && (restart.Failures > 1 || restart.NotBefore > since);
 
-    /// <summary>When the task has outlived its crashed predecessors. Restarts in place record no run times.</summary>
+    /// <summary>When the task has outlived its crashed predecessors. A container restart records no run time.</summary>
     private DateTimeOffset RecoveredAt(ServiceTask task)
     {
         if (task.Status.Restarts > 0)

@@ -11,17 +11,15 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
 {
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>The services that the revision changed. A rollback keeps a failed one-shot service unchanged.</summary>
+    /// <summary>The services that the revision changed. A stack rollback leaves a failed job unchanged.</summary>
     private IEnumerable<RecordedService> ChangedBy(StackRevision revision) =>
-        revision.RollbackTo is not null && history.LastOrDefault(row => row.Number < revision.Number) is { } earlier
+        revision.RollbackTo is not null && PreviousOf(revision) is { } earlier
             ? revision.Services.ExceptBy(
                 earlier.Services.Select(row => (row.Spec.Name, row.Revision)), row => (row.Spec.Name, row.Revision))
             : revision.Services;
 
-    public bool HasFailedUpdate(StackRevision revision) => ChangedBy(revision).Any(recorded => WasRolledBack(recorded)
-        || IsFailedAddition(revision, recorded)
-        || (state.ServiceNamed(recorded.Spec.Name) is { } service && service.Revision == recorded.Revision
-            && UpdateGate.StatusOf(state, service) is { HasFailed: true }));
+    public bool HasFailedUpdate(StackRevision revision) => ChangedBy(revision).Any(recorded =>
+        WasRolledBack(recorded) || IsFailedAddition(revision, recorded) || IsFailedUpdate(recorded));
 
     /// <summary>Users abandon a version that never becomes ready long before its update deadline.</summary>
     public bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
@@ -34,16 +32,20 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
             && tasks.Exists(task => task.Status.State >= TaskState.Starting && now - task.Meta.CreatedAt > StuckAfter);
     });
 
+    private StackRevision? PreviousOf(StackRevision next) => history.LastOrDefault(row => row.Number < next.Number);
+
+    private bool IsFailedUpdate(RecordedService recorded) => state.ServiceNamed(recorded.Spec.Name) is { } service
+        && service.Revision == recorded.Revision && UpdateGate.StatusOf(state, service) is { HasFailed: true };
+
     /// <summary>A newly added service has no update status, so its tasks show whether it has failed.</summary>
     private bool IsFailedAddition(StackRevision revision, RecordedService recorded)
     {
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus: null, Job: null } service)
             return false;
         var tasks = state.TasksOf(service.Id).Values;
-        return tasks.Any(TaskEnds.HasFailed)
-            && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown)
-            && history.LastOrDefault(row => row.Number < revision.Number) is { } earlier
-            && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
+        var isNew = PreviousOf(revision)?.Services.All(other => other.Spec.Name != recorded.Spec.Name) == true;
+        return isNew && tasks.Any(TaskEnds.HasFailed)
+            && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown);
     }
 
     /// <summary>The rollback of an update increments the service's revision, and clears its previous one.</summary>

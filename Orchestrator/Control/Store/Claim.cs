@@ -3,9 +3,9 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>
-/// An entry in the store's secondary index, which maps a key to its owner. A key has at most one owner, so claims
-/// enforce unique addresses, ports and node numbers: a transaction that takes a used one is rejected. Claims that end
-/// in their owner's key never conflict, and serve as a reverse index that is searched by prefix.
+/// Builds the keys (claims) of the store's secondary index, which maps each to the one object that owns it. This works
+/// like a unique constraint on addresses, ports and node numbers: a transaction that takes a used one is rejected.
+/// Claims that end in their owner's key never conflict: they are references, found by the <c>On…</c> prefixes.
 /// </summary>
 public static class Claim
 {
@@ -21,13 +21,11 @@ public static class Claim
 
     public static string Address(NetworkId network, string address) => $"{OnNetwork(network)}{address}";
 
-    /// <summary>The prefix of the claims that keep this network in use.</summary>
     public static string OnNetwork(NetworkId network) => $"network/{network.Value}/";
 
-    /// <summary>The prefix of the claims that keep this secret or config in use.</summary>
+    /// <summary>A file is a secret or a config.</summary>
     public static string OnFile(FileId file) => $"file/{file.Value}/";
 
-    /// <summary>The prefix of the claims that keep a namespace in use.</summary>
     public static string OnNamespace(string name) => $"namespace/{name}/";
 
     public static string OnRole(string name) => $"role/{name}/";

@@ -5,7 +5,6 @@ using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string
 namespace Orchestrator.Control.Store;
 
 /// <summary>How the changes of one kind become events.</summary>
-/// <param name="Actions">every action that the rule can emit</param>
 /// <param name="Emit">called for each put and delete</param>
 internal sealed record EventRule(ImmutableArray<string> Actions, Action<EventBatch, Change> Emit);
 
@@ -33,7 +32,6 @@ internal static class EventRules
         ],
         EmitTask);
 
-    /// <summary>Emits <c>create</c>, <c>update</c> and <c>remove</c> with the object's name.</summary>
     /// <param name="describeUpdate">further attributes of an update, given the old and the new object</param>
     public static EventRule Lifecycle<T>(Func<T, string> name, Func<T, T, Attributes>? describeUpdate = null)
         where T : class, IStoreObject => new(LifecycleActions, (batch, change) =>

@@ -26,12 +26,11 @@ public sealed class StateSnapshot
     /// <summary>The whole state, for decisions about what namespaces compete for: nodes, subnets and ports.</summary>
     public StateSnapshot Unscoped => _unscoped ?? this;
 
-    /// <summary>The index of the last applied log entry.</summary>
     public ulong Index { get; internal init; }
 
     /// <summary>
-    /// The highest format of any applied log entry. Managers that support only lower formats cannot continue from here.
-    /// Changes that need a higher format are proposed only after it has risen; see <see cref="Formats"/>.
+    /// The highest format version of any applied log entry; managers that support only lower ones cannot continue.
+    /// Changes that need a higher version are proposed only after it has risen; see <see cref="Formats"/>.
     /// </summary>
     public int Format { get; internal init; } = Formats.Lowest;
 
@@ -95,7 +94,7 @@ public sealed class StateSnapshot
     /// <summary>Tasks that wait for the scheduler, by <see cref="UnplacedKey"/>.</summary>
     internal TaskMap Unplaced { get; init; } = TaskMap.Empty;
 
-    /// <summary>For each task ID, the resource-holding tasks that share that task's network or volumes.</summary>
+    /// <summary>By task ID; see <see cref="SharersOf"/>.</summary>
     public SortedMap<TaskMap> Sharers { get; internal init; } = SortedMap<TaskMap>.Empty;
 
     internal SortedMap<NodeUsage> Usage { get; init; } = SortedMap<NodeUsage>.Empty;
@@ -136,7 +135,6 @@ public sealed class StateSnapshot
 
     public ServiceTask? Task(TaskId id) => Tasks.GetValueOrDefault(id.Value);
 
-    /// <summary>The service of this exact name, ignoring case.</summary>
     public Service? ServiceNamed(string name) => Named(StoredKinds.Services, name);
 
     /// <summary>Resolves a spec's reference by name or full ID. Call it on the view of the spec's namespace.</summary>
@@ -144,26 +142,14 @@ public sealed class StateSnapshot
 
     public SwarmNetwork? Network(NetworkId id) => Networks.GetValueOrDefault(id.Value);
 
-    /// <summary>The network of this exact name, ignoring case.</summary>
     public SwarmNetwork? NetworkNamed(string name) => Named(StoredKinds.Networks, name);
 
-    /// <summary>The secret that has this exact name now, ignoring case.</summary>
     public Secret? SecretNamed(string name) => Named(StoredKinds.Secrets, name);
 
-    /// <summary>The config that has this exact name now, ignoring case.</summary>
     public Config? ConfigNamed(string name) => Named(StoredKinds.Configs, name);
 
     /// <summary>The routing mesh's network; null if it was removed or never created.</summary>
-    public SwarmNetwork? IngressNetwork
-    {
-        get
-        {
-            foreach (var network in Networks.Values)
-                if (network.Spec.Ingress)
-                    return network;
-            return null;
-        }
-    }
+    public SwarmNetwork? IngressNetwork => Networks.Values.FirstOrDefault(static network => network.Spec.Ingress);
 
     /// <summary>
     /// The overlay networks on which the service and its tasks get addresses. Without any in the spec, it is
@@ -215,16 +201,14 @@ public sealed class StateSnapshot
     /// <summary><c>web.1</c>, or <c>web.NODEID</c> for a task of a global service or job.</summary>
     public string NameOf(ServiceTask task) => $"{SpecOf(task).Name}.{task.PinnedNode?.Value ?? $"{task.Slot}"}";
 
-    /// <summary>The service's tasks in any state, by ID.</summary>
     public TaskMap TasksOf(ServiceId service) => ContentOf(service).Tasks;
 
-    /// <summary>The tasks placed on the node, whatever their state.</summary>
     public TaskMap TasksOn(NodeId node) => Visible(ByNode.GetValueOrDefault(node.Value, TaskMap.Empty));
 
     public IEnumerable<Volume> VolumesOn(NodeId node) =>
         Visible(VolumesByNode.GetValueOrDefault(node.Value, SortedMap<Volume>.Empty)).Values;
 
-    /// <summary>The resource-holding tasks that share this task's network or volumes.</summary>
+    /// <summary>The tasks that share this task's network or volumes, and still hold resources on their node.</summary>
     public TaskMap SharersOf(TaskId task) => Sharers.GetValueOrDefault(task.Value, TaskMap.Empty);
 
     /// <summary>Unassigned, unfinished tasks that are desired to run. A service's tasks are adjacent.</summary>
@@ -245,11 +229,10 @@ public sealed class StateSnapshot
 
     public bool IsUnplaced(ServiceTask task) => Unplaced.ContainsKey(UnplacedKey(task));
 
-    /// <summary>The objects of a kind, by key.</summary>
     public SortedMap<T> All<T>(StoredKind<T> kind) where T : class, IStoreObject =>
         Visible((SortedMap<T>)Tables[(int)kind.Table]);
 
-    /// <summary>Finds an object by its <see cref="IStoreObject.UniqueName"/> within the view, ignoring case.</summary>
+    /// <summary>Finds an object in the view by its exact current unique name, ignoring case.</summary>
     public T? Named<T>(StoredKind<T> kind, string name) where T : class, IStoreObject
     {
         var unique = Scope is not null && typeof(T).IsAssignableTo(typeof(INamespaced))

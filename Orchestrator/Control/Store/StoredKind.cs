@@ -10,7 +10,7 @@ public abstract class StoredKind(Table table, string name, int format)
     /// <summary>A singular noun, used in API errors and as the type of the kind's events.</summary>
     public string Name => name;
 
-    /// <summary>The log format that introduced the kind.</summary>
+    /// <summary>The version of the Raft log's format that introduced the kind.</summary>
     public int Format => format;
 
     /// <summary>Null if the kind has no events.</summary>
@@ -21,8 +21,7 @@ public abstract class StoredKind(Table table, string name, int format)
     /// <summary>The kind's entry in <see cref="StateSnapshot.Tables"/> of the empty state.</summary>
     public abstract object EmptyTable { get; }
 
-    /// <summary>The lowest format that can carry a change.</summary>
-    /// <param name="value">null unless the change is a put</param>
+    /// <summary>The lowest format version that can carry a change. The value is null unless it is a put.</summary>
     public abstract int RequiredFormat(IStoreObject? value);
 
     public abstract IStoreObject? Find(StateSnapshot state, string key);

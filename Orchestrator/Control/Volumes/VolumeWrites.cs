@@ -6,8 +6,9 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per decision. A copy is a
-/// local volume on one node. A bound copy pins all tasks to its node, like a local PersistentVolume; a stale copy was
-/// replaced, but keeps its data. A hold locks a copy for a move, backup or restore; an incomplete copy is half filled.
+/// local volume on one node. Tasks use active copies: a bound one pins all tasks, like a local PersistentVolume, and
+/// others pin the replicas in their <c>Slots</c>. A stale copy was replaced, but keeps its data. A hold locks a copy
+/// for a move, backup or restore; a copy is incomplete until that has filled it.
 /// </summary>
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
@@ -24,9 +25,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null, bool force = false)
     {
         var copies = _draft.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
-            .Where(copy => incomplete is not null
-                ? copy.IsIncomplete && copy.EngineName == incomplete
-                : !onlyStale || (copy.IsStale && copy is not { IsIncomplete: true, Hold: null })).ToArray();
+            .Where(copy => IsSelected(copy, onlyStale, incomplete)).ToArray();
         if (copies.Length == 0)
             throw _draft.CopiesOf(name).Count == 0 ? VolumeRefusals.NotFound(name) : StorageException.Missing(
                 $"volume {_plainName} has no such copy: see swarmnet volume ls");
@@ -35,17 +34,12 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         if (copies.Select(needs.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
             throw StorageException.InUse(refusal);
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
-            if (state.Node(copy.NodeId) is not { } host)
-                _draft.Delete(copy);
-            else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
-                _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
-            else // version 0.2 or earlier
-                throw StorageException.Conflict($"volume {_plainName} is on node {copy.Hostname}, which cannot "
-                    + "remove volumes: it needs this version of swarmnet");
+            RequestRemoval(copy);
         // Tombstones extend the removal to copies that are unknown after a cluster restore. None are added while a
         // service needs the name, because the restored state may know only its stale copies.
-        var addsTombstones = node is null && !onlyStale && incomplete is null
-            && !needs.ServicesOf(copies[0] with { IsStale = false, IsPerNode = false, Removal = "" }).Any();
+        var removesAllCopies = node is null && !onlyStale && incomplete is null;
+        var asBoundCopy = copies[0] with { IsStale = false, IsPerNode = false, Removal = "" };
+        var addsTombstones = removesAllCopies && !needs.ServicesOf(asBoundCopy).Any();
         var conditions = addsTombstones ? Tombstones.Add(state, _draft, name, requestId, now) : [];
         return [.. conditions, .. _draft.Changes];
     }
@@ -70,23 +64,11 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
         VolumeRefusals.RequireNoHold(_draft.CopiesOf(name));
-        var target = FindTarget(node, chosen);
-        if (target is null && chosen.Length > 0)
-            throw StorageException.Missing(
-                $"volume {_plainName} has no copy {chosen} on node {node.Description.Hostname}");
-        if (target is not { Removal.Length: 0 })
-            throw StorageException.Conflict($"node {node.Description.Hostname} has no local volume {_plainName}: "
-                + "create it there with docker volume create" + (name == _plainName ? "" : $" {name}")
-                + ", and copy the data into it first");
+        var target = RequireTarget(node, chosen);
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
-        // A bound target takes over all replicas' slots. Otherwise it gets only those of the copies that it replaces.
+        // The target pins all tasks, unless the active copies belong to individual replicas.
         var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
-        IEnumerable<Volume> superseded = [];
-        if (isBound)
-            superseded = active.Where(copy => copy.IsBound || !copy.Slots.IsEmpty);
-        else if (!target.IsActive)
-            superseded = CopiesToReplace();
-        var replaced = superseded.Union(active.Where(copy => copy.NodeId == node.Id))
+        var replaced = SupersededBy(target, isBound, active).Union(active.Where(copy => copy.NodeId == node.Id))
             .Where(copy => copy.Key != target.Key).ToArray();
         MarkStale(replaced);
         _draft.PutKeepingGeneration(_draft.WithNextGeneration(target) with
@@ -98,15 +80,53 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         return [.. _draft.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
     }
 
+    private static bool IsSelected(Volume copy, bool onlyStale, string? incomplete) => incomplete is not null
+        ? copy.IsIncomplete && copy.EngineName == incomplete
+        : !onlyStale || (copy.IsStale && !IsKeptIncomplete(copy));
+
+    private static bool IsKeptIncomplete(Volume copy) => copy is { IsIncomplete: true, Hold: null };
+
+    private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
+
+    private void RequestRemoval(Volume copy)
+    {
+        if (state.Node(copy.NodeId) is not { } host)
+            _draft.Delete(copy);
+        else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+            _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
+        else // version 0.2 or earlier
+            throw StorageException.Conflict($"volume {_plainName} is on node {copy.Hostname}, which cannot "
+                + "remove volumes: it needs this version of swarmnet");
+    }
+
+    /// <summary>A bound target takes over all replicas. Any other replaces copies only if it was not active.</summary>
+    private IEnumerable<Volume> SupersededBy(Volume target, bool isBound, Volume[] active)
+    {
+        if (isBound)
+            return active.Where(PinsTasks);
+        return target.IsActive ? [] : CopiesToReplace();
+    }
+
     /// <returns>the chosen copy, or else the best complete one, among those that exist on the node</returns>
-    private Volume? FindTarget(Node node, string chosen) =>
-        _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
+    private Volume RequireTarget(Node node, string chosen)
+    {
+        var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
             .Append(NewRecordFor(node, chosen)).Where(copy => Exists(node, copy.EngineName))
-            .Where(copy => chosen.Length > 0
-                ? copy.EngineName == chosen
-                : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
+            .Where(copy => chosen.Length > 0 ? copy.EngineName == chosen : !IsRecordedAsIncomplete(copy))
             // An active copy that exists but counts as missing has just been restored by hand.
             .MaxBy(copy => (copy.IsActive && _users.IsMissing(copy), copy.EngineName == name, copy.IsActive));
+        if (target is null && chosen.Length > 0)
+            throw StorageException.Missing(
+                $"volume {_plainName} has no copy {chosen} on node {node.Description.Hostname}");
+        if (target is not { Removal.Length: 0 })
+            throw StorageException.Conflict($"node {node.Description.Hostname} has no local volume {_plainName}: "
+                + "create it there with docker volume create" + (name == _plainName ? "" : $" {name}")
+                + ", and copy the data into it first");
+        return target;
+    }
+
+    private bool IsRecordedAsIncomplete(Volume copy) =>
+        _draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete);
 
     /// <summary>Version 0.2 and earlier report no inventory, so the volume is assumed to exist.</summary>
     private static bool Exists(Node node, string engineName) =>
@@ -126,7 +146,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     {
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         var unavailable = active.Where(copy => _users.IsMissing(copy)
-            || ((copy.IsBound || !copy.Slots.IsEmpty) && VolumeFailover.IsLost(state.Node(copy.NodeId)))).ToArray();
+            || (PinsTasks(copy) && VolumeFailover.IsLost(state.Node(copy.NodeId)))).ToArray();
         return unavailable.Length == 0
             ? active
             : [.. unavailable.Union(active.Where(copy => copy.Slots.IsEmpty && !_users.UsersOf(copy).Any()))];

@@ -30,7 +30,7 @@ public static class PrivateImages
         return owner.Length == 0 || repository.Contains('/', StringComparison.Ordinal) ? null : owner;
     }
 
-    /// <summary>A namespace's image may reuse its own and shared layers. An administrator's shared one, any.</summary>
+    /// <summary>A private image may reuse layers of its namespace and of shared images; a shared one, any.</summary>
     /// <param name="names">those of the image whose layers would be reused; <c>&lt;none&gt;</c> does not count</param>
     public static bool MayReuse(string image, params IEnumerable<string> names) => OwnerOf(image) is not { } owner
         || names.Any(name => !name.StartsWith('<') && (OwnerOf(name) ?? owner) == owner);

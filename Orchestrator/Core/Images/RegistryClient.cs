@@ -7,14 +7,13 @@ using System.Text.Json;
 namespace Orchestrator.Core.Images;
 
 /// <summary>Queries image registries directly, without an engine.</summary>
-/// <param name="createHandler">creates the HTTP handler; called on the first request</param>
 /// <param name="insecure">all other registries require TLS</param>
 public sealed class RegistryClient(
     Func<HttpMessageHandler> createHandler, InsecureRegistries insecure, TimeProvider time)
     : IDisposable
 {
     private const int MaxResolved = 256;
-    private const int MaxCachedChars = 8 * 1024;
+    private const int MaxCachedChars = 8 * 1024; // a longer list of platforms is not cached
 
     /// <summary>Covers all requests of one operation, because a CLI user is waiting.</summary>
     private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);

@@ -66,6 +66,7 @@ public sealed record ScalingRules(TimeSpan Window, ImmutableArray<ScalingRate> R
 /// <summary>The value of <see cref="AutoscaleOptions.Policy"/>.</summary>
 public sealed record AutoscalePolicy(int Min, int Max, ImmutableArray<MetricTarget> Targets)
 {
+    /// <summary>Predictive scaling: a load forecast sets a lower bound for the replica count.</summary>
     public bool Predicts { get; init; }
 
     public ScalingRules Up { get; init; } = ScalingRules.DefaultUp;

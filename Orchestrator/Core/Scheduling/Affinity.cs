@@ -53,7 +53,7 @@ public sealed class Affinity
         IsNegative = expression.Operator is ExpressionOperator.NoneOf or ExpressionOperator.Absent;
         IncludesSelf = Key is AffinityKey.Service or AffinityKey.Stack
             && expression.Values.Any(value => value.Text == Self);
-        var positive = WithoutNegation(expression);
+        var positive = WithoutNegation(expression); // the scheduler finds the matches, and then applies IsNegative
         if (positive is { Operator: ExpressionOperator.AnyOf, Values: [var only] } && ValuePattern.IsLiteral(only.Text))
             LiteralValue = only.Text;
         _condition = new Condition(positive, value => ValuePattern.Parse(
@@ -61,7 +61,6 @@ public sealed class Affinity
             ignoresCase: false));
     }
 
-    /// <summary>The expression as the user wrote it.</summary>
     public string Text { get; }
 
     /// <summary>A soft affinity is ignored when no node satisfies it.</summary>
@@ -84,7 +83,6 @@ public sealed class Affinity
     /// <summary>The topology key: nodes with the same value form one domain. Null: each node is a domain.</summary>
     public NodeAttribute? Topology { get; }
 
-    /// <param name="error">the position and cause of the error</param>
     public static bool TryParse(
         string text, [NotNullWhen(true)] out Affinity? affinity, [NotNullWhen(false)] out string? error)
     {

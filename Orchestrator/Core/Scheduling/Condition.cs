@@ -7,7 +7,6 @@ internal sealed class Condition
     private readonly ImmutableArray<ValuePattern> _patterns;
     private readonly VersionNumber _bound;
 
-    /// <param name="pattern">creates the pattern for a value</param>
     /// <exception cref="ExpressionException">a value is not valid for the operator</exception>
     public Condition(Expression expression, Func<ExpressionValue, ValuePattern> pattern)
     {

@@ -60,7 +60,7 @@ public sealed class CertificateAuthority : IDisposable
         }
     }
 
-    /// <summary>The CA that issues certificates now: the new one in the second phase of a rotation.</summary>
+    /// <summary>The CA that issues certificates now: in a CA rotation, the new one once nodes trust it.</summary>
     /// <exception cref="InvalidDataException">the stored certificate or key is malformed</exception>
     public static CertificateAuthority IssuerOf(Cluster cluster) => cluster.Rotation is { IsIssuing: true } next
         ? FromPem(next.CaCertificate, next.CaKey)
@@ -78,9 +78,8 @@ public sealed class CertificateAuthority : IDisposable
         throw new InvalidDataException("the CA certificate is not a self-signed certificate of a CA");
     }
 
-    /// <summary>Issues a node certificate. Only the public key is taken from the signing request.</summary>
+    /// <summary>Issues a node certificate as PEM. Only the public key is taken from the signing request.</summary>
     /// <param name="lifetime">from <paramref name="now"/>; capped at the CA's expiry</param>
-    /// <returns>PEM</returns>
     /// <exception cref="InvalidDataException">the request is malformed or its key is of another kind</exception>
     /// <exception cref="PeerException">this host's clock is outside of the CA's validity</exception>
     public string Issue(PeerIdentity node, string requestPem, DateTimeOffset now, TimeSpan lifetime) =>
@@ -108,6 +107,7 @@ public sealed class CertificateAuthority : IDisposable
         return certificate.ExportCertificatePem();
     }
 
+    /// <summary>Signs the next root certificate, so that a node that trusts only this CA can accept it.</summary>
     internal CaSuccession SignSuccessor(string successorPem) => new()
     {
         CaCertificate = successorPem,

@@ -9,19 +9,20 @@ using Orchestrator.NodeAgent.Clustering;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>A worker's side of <see cref="Rejoining"/>, after its certificate expired or its managers moved.</summary>
+/// <summary>Rejoins a worker as the same node after its certificate expired or its managers' address changed.</summary>
 internal sealed class WorkerRejoin(HostContext context, ILogger logger)
 {
     private readonly string _formerPath = Path.Combine(context.Options.DataDirectory, "expired-identity");
 
     /// <summary>Gets a new certificate for a worker that has not left. Its tasks keep running.</summary>
-    /// <exception cref="ApiException">the host is connected, or cannot be the same node</exception>
+    /// <exception cref="ApiException">the host is a manager, is connected, or cannot be the same node</exception>
     public async Task<NodeIdentity> RenewAsync(RunningNode member, JoinCommand command, CancellationToken ct)
     {
         var former = member.Identity.Current;
         var isOwnToken = JoinToken.TryParse(command.JoinToken, out var token, out _) && former.Roots.Any(token.IsFor);
-        if (member is not { State.Manager: false, Agent.SessionFailure.IsClone: false }
-            || !(isOwnToken || HasExpired(former)))
+        // A clone is a host whose identity another connected host also uses.
+        var isDisconnectedWorker = member is { State.Manager: false, Agent.SessionFailure.IsClone: false };
+        if (!isDisconnectedWorker || !(isOwnToken || HasExpired(former)))
             throw NodeRefusals.AlreadyMember();
 
         var host = new JoiningHost(context.Options.Hostname, command.Availability) { Former = former, IsMember = true };

@@ -2,10 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>
-/// Keeps this host registered while it is a manager. A daemon that stops leaves its entry to expire, so a quick
-/// restart causes no gap.
-/// </summary>
+/// <summary>Registers this host for manager discovery. A stop leaves the entry, so a restart causes no gap.</summary>
 /// <param name="desired">returns null while this host is not a manager</param>
 internal sealed partial class RegistrationLoop(
     IManagerRegistry registry, Func<ManagerRegistration?> desired, TimeSpan ttl, TimeProvider time, ILogger logger)
@@ -47,7 +44,7 @@ internal sealed partial class RegistrationLoop(
             }
             catch (Exception e)
             {
-                // No response from a store may crash the daemon.
+                // Catches everything: a bad response from the registry must not crash the daemon.
                 ct.ThrowIfCancellationRequested();
                 if (e.Message != _problem)
                     LogNotRegistered(e.Message);

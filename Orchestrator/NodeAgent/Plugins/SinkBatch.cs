@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Plugins;
 
 /// <summary>A log line that is queued for a log sink, a plugin that receives the logs of containers.</summary>
 /// <param name="Container">the read position to record once the sink has accepted this entry</param>
-/// <param name="Line">its stream is <c>System</c> for a gap, a notice of lost lines; null for only a position</param>
+/// <param name="Line">on the <c>System</c> stream, a notice of lost lines (gap); null to record only a position</param>
 internal sealed record SinkEntry(SinkContainer Container, LogLine? Line)
 {
     public bool IsRemoved { get; init; }

@@ -7,8 +7,7 @@ internal sealed record RaftOptions
 {
     public required MemberId Self { get; init; }
 
-    /// <summary>The random seed for election timeouts.</summary>
-    public required int Seed { get; init; }
+    public required int Seed { get; init; } // randomizes election timeouts
 
     public int HeartbeatTicks { get; init; } = 2;
 

@@ -21,7 +21,6 @@ public sealed class DiskQueue : IAsyncDisposable
 
     public DiskQueue() => AddPoolThread(1);
 
-    /// <summary>Completes when the work has run, with its exception when it threw.</summary>
     public Task RunAsync(Action action)
     {
         // Continuations must not run inline, where they would block the queue.

@@ -41,13 +41,11 @@ internal static class SpecMerge
     {
         var (current, old, desired) =
             (Items(live).ToLookup(key), Items(before).ToLookup(key), Items(after).ToLookup(key));
-        var merged = new JsonArray(
-        [
-            .. Items(live).Where(item => !old.Contains(key(item)) || desired.Contains(key(item)))
-                .Select(item => Merge("", item, old[key(item)].FirstOrDefault(), desired[key(item)].FirstOrDefault())),
-            .. Items(after).Where(item => !old.Contains(key(item)) && !current.Contains(key(item)))
-                .Select(item => item.DeepClone()),
-        ]);
+        var kept = Items(live).Where(item => !old.Contains(key(item)) || desired.Contains(key(item)))
+            .Select(item => Merge("", item, old[key(item)].FirstOrDefault(), desired[key(item)].FirstOrDefault()));
+        var added = Items(after).Where(item => !old.Contains(key(item)) && !current.Contains(key(item)))
+            .Select(item => item.DeepClone());
+        var merged = new JsonArray([.. kept, .. added]);
         return merged.Count == 0 && after is null ? null : merged;
 
         static IEnumerable<JsonNode> Items(JsonNode? list) => (list as JsonArray ?? []).OfType<JsonNode>();

@@ -5,7 +5,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>Checks all hosts, and then removes one at a time, workers first.</summary>
+/// <summary>Checks all hosts, then removes one at a time: workers first, and the connected manager last.</summary>
 /// <param name="named">the nodes that the arguments name, by their SSH destination</param>
 internal sealed class MachineRemove(
     Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> named)
@@ -60,12 +60,15 @@ internal sealed class MachineRemove(
             });
         group.ThrowIfFailed("No host was removed.");
         if (group.IsDryRun)
-        {
             foreach (var machine in order)
                 foreach (var step in plans[machine].Describe())
                     run.Out.WriteLine($"{machine.Name}: {step}");
-            return;
-        }
+        else
+            await RemoveInOrderAsync(order, apiNode, ct);
+    }
+
+    private async Task RemoveInOrderAsync(List<Machine> order, string apiNode, CancellationToken ct)
+    {
         foreach (var machine in order)
         {
             // Planned again: volumes and managers may have changed while earlier hosts were drained.
@@ -76,7 +79,6 @@ internal sealed class MachineRemove(
         }
     }
 
-    /// <param name="apiNode">the node ID of the manager that this command is connected to</param>
     private async Task<RemovalPlan> PlanAsync(
         Machine machine, IReadOnlyList<NodeDto> nodes, string apiNode, CancellationToken ct)
     {

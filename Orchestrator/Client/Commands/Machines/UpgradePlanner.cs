@@ -56,7 +56,6 @@ internal static class UpgradePlanner
         return new UpgradePlan(installation!, node);
     }
 
-    /// <exception cref="CliException">the new version is older</exception>
     public static void RequireNoDowngrade(string running, string staged)
     {
         if (MachineFacts.VersionIn(staged) is { } version && version < MachineFacts.VersionIn(running))

@@ -20,10 +20,7 @@ internal static class NodeClient
     public static Task<ApiDocument<NodeDto>> InspectNodeAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.GetDocumentAsync(ApiQuery.Path("nodes", name), () => WireJson.Default.NodeDto, ct);
 
-    /// <summary>
-    /// Replaces the node's spec. Fails if the spec has changed since <paramref name="node"/> was read. The agent's
-    /// reports also change the node's version, so such a conflict is retried.
-    /// </summary>
+    /// <summary>Fails if the spec changed since it was read. Version conflicts by agent reports are retried.</summary>
     /// <returns>warnings</returns>
     public static async Task<IReadOnlyList<string>> UpdateNodeAsync(
         this ApiClient api, NodeDto node, NodeSpecDto spec, bool force, CancellationToken ct)

@@ -12,7 +12,6 @@ internal static class ComposeFiles
 
     private const string Files = "--compose-file";
 
-    /// <summary>If no file is given, the first of these that exists is read.</summary>
     private static readonly string[] DefaultNames =
         ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
 
@@ -67,7 +66,6 @@ internal static class ComposeFiles
                 + "so nothing was sent",
             string.Join('\n', errors));
 
-    /// <summary>Turns the problems of the files into the command's warnings and error.</summary>
     public static T Read<T>(Invocation run, Func<T> read, bool areManifests)
     {
         try

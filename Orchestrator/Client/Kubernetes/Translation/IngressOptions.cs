@@ -15,28 +15,33 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
         var stripsAll = routes.All(route => route.StripsPrefix || route.Path.Length == 0)
             && routes.Any(route => route.Path.Length > 0);
         var labels = routes.ToDictionary(route => route.Name, route => LabelsOf(route, stripsAll));
-        var (first, lines) = (routes[0], new List<string>());
+        var lines = new List<string>();
         foreach (var label in labels.Values.SelectMany(map => map.Keys).Distinct().Order(StringComparer.Ordinal))
-        {
-            string? ValueOf(IngressRoute route) => labels[route.Name].GetValueOrDefault(label);
-
-            if (label == RouteOptions.Scoped.Label)
-                lines.AddRange(routes.Select(ValueOf).OfType<string>().Distinct());
-            else if (Array.Find(routes, route => ValueOf(route) != ValueOf(first)) is not { } other)
-                workload.Options.Labels[label] = ValueOf(first)!;
-            else if (Array.Find(RouteOptions.PerRoute, option => option.Label == label) is { } option)
-                lines.AddRange(ItemsOf(option, routes, ValueOf).Select(item => item.ToString()));
-            else if (label == HttpOptions.RateLimit.Label)
-                other.Field.Warn($"the rate limit has no effect unless all routes to {workload.Source.Name} have it");
-            else
-                other.Field.Error($"the annotations differ from those of the route at {first.Field.Location}, but all "
-                    + $"routes to {workload.Source.Kind} {workload.Source.Name} share the option {label}");
-        }
+            lines.AddRange(ApplyLabel(workload, routes, label, route => labels[route.Name].GetValueOrDefault(label)));
         if (lines.Count == 0)
             return;
-        workload.Options.Set(RouteOptions.Scoped, string.Join('\n', lines), first.Field);
+        workload.Options.Set(RouteOptions.Scoped, string.Join('\n', lines), routes[0].Field);
         if (workload.Source.Annotations[RouteOptions.Scoped.Label] is { Exists: true } annotation)
             annotation.Error("would replace the options of the Ingress routes: move it to an Ingress");
+    }
+
+    /// <returns>the label as scoped options; empty if it was set on the service or reported</returns>
+    private static IEnumerable<string> ApplyLabel(
+        Workload workload, IngressRoute[] routes, string label, Func<IngressRoute, string?> valueOf)
+    {
+        if (label == RouteOptions.Scoped.Label)
+            return routes.Select(valueOf).OfType<string>().Distinct();
+        var first = routes[0];
+        if (Array.Find(routes, route => valueOf(route) != valueOf(first)) is not { } other)
+            workload.Options.Labels[label] = valueOf(first)!;
+        else if (Array.Find(RouteOptions.PerRoute, option => option.Label == label) is { } option)
+            return ItemsOf(option, routes, valueOf).Select(item => item.ToString());
+        else if (label == HttpOptions.RateLimit.Label)
+            other.Field.Warn($"the rate limit has no effect unless all routes to {workload.Source.Name} have it");
+        else
+            other.Field.Error($"the annotations differ from those of the route at {first.Field.Location}, but all "
+                + $"routes to {workload.Source.Kind} {workload.Source.Name} share the option {label}");
+        return [];
     }
 
     /// <summary>
@@ -57,11 +62,12 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             if (restrictsAccess && inherited is not null && route.Field["pathType"].Text == "Exact")
                 route.Field.Error($"the paths below this one would lose the restriction of {parent!.Name}, because "
                     + "Exact is served as a prefix: use the type Prefix if that is intended");
-            // Null resets the option. A list of lines needs that too, because its items add to the inherited ones.
-            if (inherited is not null && (value is null || option.Type.AllowsCommas))
+            // Null resets the option. One with an item per line needs that too: its items add to the inherited ones.
+            var hasItemPerLine = option.Type.AllowsCommas;
+            if (inherited is not null && (value is null || hasItemPerLine))
                 yield return new ScopedOption(route.Host, route.Path, option, null);
             var texts = OptionTypes.SplitItems(value ?? "", allowsCommas: true);
-            foreach (var text in option.Type.AllowsCommas || value is null ? texts : [string.Join(',', texts)])
+            foreach (var text in hasItemPerLine || value is null ? texts : [string.Join(',', texts)])
                 yield return new ScopedOption(route.Host, route.Path, option, text);
         }
     }
@@ -92,10 +98,10 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             return null;
         var (name, target) = (authority.Split(':')[0], $"/{rest.FirstOrDefault()}");
         var host = name is "$host" or "$http_host" ? route.Host : name;
-        if (!byHost.Contains(host))
+        if (!byHost.Contains(host)) // not the host of an Ingress; a name without a dot is a Service in this namespace
             return name.Contains('.') ? url : $"{scheme}//{name}.{ns}.svc{authority[name.Length..]}{target}";
 
-        // The site itself may respond with 200 to every path, which would approve every request.
+        // The protected application is no auth server: it may respond with 200 to every path, approving every request.
         var server = byHost[host].Where(other => ScopedOptions.IsUnder(target.Split('?')[0], other.Path))
             .MaxBy(other => other.Path.Length);
         if (server is null || server.Name == route.Host || (server.Backend, server.Port) == (route.Backend, route.Port))

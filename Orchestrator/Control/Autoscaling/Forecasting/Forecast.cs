@@ -41,10 +41,10 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
         var peak = float.NaN;
         for (var step = (int)from; step <= last; step++)
             peak = float.MaxNumber(peak, values[step]);
-        // Values are means. If the load jumps within the last step, the nearer its mean is to the next step's, the
-        // earlier the jump. The higher load counts if the jump precedes the end of the period.
+        // Values are means over a step, so the last one shows how far into that step (0 to 1) a rise in load occurs.
         var (before, after) = (values[last - 1], values[last + 1]);
-        if (after > before && until - last >= (after - values[last]) / (after - before))
+        var riseOffset = (after - values[last]) / (after - before);
+        if (after > before && until - last >= riseOffset)
             peak = float.MaxNumber(peak, after);
         return float.IsFinite(peak) ? peak : null;
     }

@@ -5,10 +5,7 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>
-/// Reads placement expressions from swarmnet's labels and from classic Swarm's labels and environment entries.
-/// The labels hold JSON arrays of strings.
-/// </summary>
+/// <summary>Reads placement expressions from labels (JSON arrays of strings) and classic Swarm's env entries.</summary>
 public static class PlacementLabels
 {
     private const string ClassicAffinities = "com.docker.swarm.affinities";
@@ -34,7 +31,6 @@ public static class PlacementLabels
             .. OfEntries(spec, AffinityEntry),
         ];
 
-    /// <summary>The constraints in classic Swarm's labels and environment entries.</summary>
     public static ImmutableArray<string> ConstraintsOf(ServiceSpec spec) => !HasConstraints(spec) ? [] :
     [
         .. OfLabels(spec, ClassicConstraints), .. OfEntries(spec, ConstraintEntry),

@@ -31,7 +31,6 @@ public sealed record DomainCertificate : IStoreObject
 
     [Key(7)] public CertificateFailure? Failure { get; init; }
 
-    /// <summary>A user has requested a new certificate.</summary>
     [Key(8)] public bool IsRenewalRequested { get; init; }
 
     /// <summary>When orders were last requested, oldest first. They count against the namespace's limit.</summary>

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A network from which connections reach the gateway.</summary>
+/// <summary>A network from which connections reach the gateway, the built-in HTTP reverse proxy.</summary>
 [MessagePackObject]
 public sealed record ProxyNetwork
 {
@@ -11,7 +11,7 @@ public sealed record ProxyNetwork
 
     [Key(1)] public string Namespace { get; init; } = "";
 
-    /// <summary>The services with domains ("sites") on this network, which its tasks can also reach directly.</summary>
+    /// <summary>The services behind the gateway that this network's tasks can also reach directly.</summary>
     [Key(2)] public ImmutableArray<ServiceId> Sites { get; init; } = [];
 
     /// <summary>The link from the host to the node's overlay router, which all outside clients pass.</summary>

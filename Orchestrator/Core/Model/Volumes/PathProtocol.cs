@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The agent sends one <see cref="PathReport"/>. Since version 0.5.</summary>
+/// <summary>Requests one <see cref="PathReport"/> on bind mount sources from an agent. Since version 0.5.</summary>
 [MessagePackObject]
 public sealed record PathStreamRequest : StreamRequest
 {
@@ -18,6 +18,6 @@ public sealed record PathReport
     /// <summary>Each path is a file, or a folder that is not empty.</summary>
     [Key(0)] public bool HasAll { get; init; }
 
-    /// <summary>No path is a socket or a device, or would be on a shared file system.</summary>
+    /// <summary>No path is a socket or a device, or lies on a shared file system such as NFS.</summary>
     [Key(1)] public bool OnLocalDisk { get; init; }
 }

@@ -10,7 +10,7 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record VolumeTransferStreamRequest : StreamRequest
 {
-    /// <summary>A new receiver for a move ends the previous one.</summary>
+    /// <summary>Identifies the volume move. A new receiver for a move ends the previous one.</summary>
     [Key(0)] public string Move { get; init; } = "";
 
     [Key(1)] public bool IsReceiver { get; init; }
@@ -43,10 +43,10 @@ public enum VolumeFrameKind
     /// <summary>Relayed to the other end.</summary>
     Data = 0,
 
-    /// <summary>To the receiver: create the volumes, and send their index. Until then it writes nothing.</summary>
+    /// <summary>To the receiver: create the volumes (it writes nothing earlier), and list their files.</summary>
     Start = 1,
 
-    /// <summary>To the sender: send the changes, while tasks may be writing.</summary>
+    /// <summary>To the sender: send the changes, as one rsync run would, while tasks may be writing.</summary>
     Pass = 2,
 
     /// <summary>To the sender: the tasks have stopped. The receiver verifies the result.</summary>

@@ -29,7 +29,6 @@ public sealed class ArchivePacker
 
     /// <summary>Writes the end-of-archive marker only on success.</summary>
     /// <param name="rootName">the name of the first entry</param>
-    /// <param name="warn">receives a line for each skipped file</param>
     public void Write(Stream archive, string rootName, Action<string> warn)
     {
         var writer = new TarWriter(archive, TarEntryFormat.Gnu, leaveOpen: true);

@@ -51,7 +51,7 @@ internal static class BackupDiagnosis
         return warnings;
     }
 
-    /// <summary>Nodes that do not respond in time are left out: other checks report them.</summary>
+    /// <summary>Finds nodes that cannot run restic. Those that time out are left to other checks.</summary>
     private static async Task<IEnumerable<string>> MissingProgramsAsync(
         ManagerContext manager, StateSnapshot state, IEnumerable<BackupPolicy> policies, CancellationToken ct)
     {

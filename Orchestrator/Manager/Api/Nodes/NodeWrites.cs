@@ -70,7 +70,7 @@ internal static class NodeWrites
             return removal;
         }, ct);
 
-    /// <summary>The caller has confirmed that the host is off, so even its exclusive tasks are replaced.</summary>
+    /// <summary>The caller confirms that the host is off, so even tasks that must not run twice are replaced.</summary>
     public static Task RemoveDeadAsync(ManagerContext manager, NodeId id, CancellationToken ct) =>
         manager.CommitAsync(state =>
         {
@@ -83,7 +83,7 @@ internal static class NodeWrites
                 : ManagerLoss.Preconditions(state, group, node, force: false).Concat(removal);
         }, ct);
 
-    /// <summary>Removal replaces tasks at once, so exclusive ones (at most one per slot) must have stopped.</summary>
+    /// <summary>Removal replaces tasks at once, so exclusive ones (never to run twice) must have stopped.</summary>
     private static void RequireTasksStopped(StateSnapshot state, Node node)
     {
         var running = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()).ToArray();

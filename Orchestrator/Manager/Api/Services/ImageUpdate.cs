@@ -7,10 +7,7 @@ using Orchestrator.Manager.Api.Images;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>
-/// Runs a deploy webhook: updates a service's image, pinned to the digest that the tag currently resolves to. Nothing
-/// else changes, and the service's update policy controls how its tasks are replaced.
-/// </summary>
+/// <summary>Runs a deploy webhook: a normal service update that only pins the image to its tag's digest.</summary>
 internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registries)
 {
     /// <param name="tag">if empty, the service's current tag is resolved again</param>
@@ -26,16 +23,16 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             var desired = RequestedImage(service.Spec, tag, image);
             var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
             var changed = found.Image != before;
-            // Null after a concurrent image change. Then resolve again: this digest may be older than the stored one.
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
-                manager, hook.ServiceId, spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null,
-                $"hook {hook.Id}", ct);
-            if (warnings is not null)
-                return new ServiceHookAnswerDto
-                {
-                    Service = service.Spec.Name, Image = found.Image, Changed = changed,
-                    Warning = Wire.OrNull(string.Join("; ", warnings.Prepend(found.Warning).OfType<string>())),
-                };
+                manager, hook.ServiceId,
+                spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null, $"hook {hook.Id}", ct);
+            if (warnings is null)
+                continue; // The image changed concurrently. Resolve again: this digest may be older than the new one.
+            return new ServiceHookAnswerDto
+            {
+                Service = service.Spec.Name, Image = found.Image, Changed = changed,
+                Warning = Wire.OrNull(string.Join("; ", warnings.Prepend(found.Warning).OfType<string>())),
+            };
         }
     }
 
@@ -126,7 +123,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     }
 
     /// <summary>Intersects with the stored platforms, which also cover the other containers' images.</summary>
-    private static ImmutableArray<Platform> CommonPlatforms(ImmutableArray<Platform> stored, ImmutableArray<Platform> found)
+    private static ImmutableArray<Platform> CommonPlatforms(
+        ImmutableArray<Platform> stored, ImmutableArray<Platform> found)
     {
         if (found.IsEmpty)
             return stored;

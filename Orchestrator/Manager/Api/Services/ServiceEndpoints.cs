@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
@@ -66,7 +67,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
             manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
         warnings = [.. warnings, .. references.Warnings];
         warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, id, previous: null)];
-        warnings = [.. warnings, .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, http.Request.Headers.UserAgent)];
+        var userAgent = http.Request.Headers.UserAgent;
+        warnings = [.. warnings, .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, userAgent)];
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
             new ServiceCreateResponseDto
             {
@@ -82,40 +84,42 @@ internal sealed class ServiceEndpoints(ApiContext context)
         RequireKnown(http.Argument("registryAuthFrom"), "registryAuthFrom", "spec", "previous-spec");
         RequireKnown(http.Argument("rollback"), "rollback", "previous", "none");
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
-        var response = new ServiceUpdateResponseDto();
         var before = manager.State;
         var stored = Lookups.Service(before, target.Name);
-        if (http.Argument("rollback") == "previous")
-        {
-            var warnings = await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted);
-            response.Warnings = PluginReviews.Join(null, warnings);
-        }
-        else
-        {
-            var omitsPod = body.TaskTemplate?.Pod is null;
-            OmittedFields.Restore(body, stored.Spec);
-            AutoscaleRequests.KeepCount(body, before, stored);
-            var references = new StackReferences(manager, stored.Spec);
-            var spec = references.Resolve(ServiceSpecMapper.Read(body));
-            var warnings = new List<string>(await ServiceWrites.UpdateAsync(
-                manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, http.Flag("deploy")));
-            warnings.AddRange(RunningPodWarnings.Of(manager.State, stored));
-            warnings.AddRange(references.Warnings);
-            if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
-                warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
-            warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
-            warnings.AddRange(UnpinnedPaths.WarningsAfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
-            response.Warnings = PluginReviews.Join(
-                SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
-        }
-        await Respond.JsonAsync(http, response, WireJson.Default.ServiceUpdateResponseDto);
+        var warnings = http.Argument("rollback") == "previous"
+            ? PluginReviews.Join(
+                null, await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted))
+            : await UpdateSpecAsync(http, manager, target, body, before, stored);
+        await Respond.JsonAsync(
+            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
+    }
+
+    /// <returns>the warnings; null if there are none</returns>
+    private async Task<IReadOnlyList<string>?> UpdateSpecAsync(
+        HttpContext http, ManagerContext manager, ServiceVersion target, ServiceSpecDto body, StateSnapshot before,
+        Service stored)
+    {
+        var omitsPod = body.TaskTemplate?.Pod is null;
+        OmittedFields.Restore(body, stored.Spec); // Docker's clients omit the fields that they do not know
+        AutoscaleRequests.KeepCount(body, before, stored);
+        var references = new StackReferences(manager, stored.Spec);
+        var spec = references.Resolve(ServiceSpecMapper.Read(body));
+        var warnings = new List<string>(await ServiceWrites.UpdateAsync(
+            manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, http.Flag("deploy")));
+        warnings.AddRange(RunningPodWarnings.Of(manager.State, stored));
+        warnings.AddRange(references.Warnings);
+        if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
+            warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
+        warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
+        warnings.AddRange(UnpinnedPaths.WarningsAfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
+        return PluginReviews.Join(SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
     }
 
     private async Task RemoveAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var target = http.RouteText("id");
-        // Clients remove a stack's services by full id, which ignores their dependents in the stack. A name does not.
+        // Removal by name checks for dependents in the stack. By full ID, as clients remove a stack, it does not.
         if (http.Flag("single"))
             target = Lookups.Service(manager.State, target).Spec.Name;
         Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, target, http.RequestAborted));

@@ -15,7 +15,6 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
     /// <summary>The timeout for the client's request, and for one side to close after the other.</summary>
     private static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Converts the client's first message to a request for a node.</summary>
     public delegate Task<(NodeId Node, StreamRequest Request)> RequestReader(ReadOnlyMemory<byte> message);
 
     /// <summary>A text message that precedes all frames; null for none.</summary>

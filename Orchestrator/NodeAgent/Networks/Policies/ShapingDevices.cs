@@ -7,8 +7,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
 /// <summary>
-/// The names of a task's two <c>ifb</c> devices in the router. Each exists only while its direction is limited. The
-/// names derive from the task's lowest IPv4 address, so that the network helper finds them without further state.
+/// The <c>ifb</c> devices that limit a task's bandwidth, one per limited direction, in the node's overlay router (a
+/// network namespace). Their names derive from the task's lowest IPv4 address, so finding them needs no state.
 /// </summary>
 /// <param name="Key">that address in hexadecimal</param>
 internal readonly record struct ShapingDevices(string Key)

@@ -4,8 +4,8 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Reads a command's output from the engine's connection.</summary>
-/// <param name="isTerminal">the output is raw; otherwise the engine frames it</param>
+/// <summary>Reads the output of <c>docker exec</c> from the engine's connection.</summary>
+/// <param name="isTerminal">the output is raw; otherwise each frame has a header with its stream and length</param>
 internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
 {
     private const int HeaderBytes = 8;

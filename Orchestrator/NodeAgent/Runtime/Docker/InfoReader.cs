@@ -24,7 +24,6 @@ internal static class InfoReader
         Plugins = Plugins(info.Plugins ?? new Engine.PluginsInfo()),
     };
 
-    /// <summary>The engine's configured labels, within size limits, plus derived labels.</summary>
     private static ImmutableSortedDictionary<string, string> Labels(Engine.SystemInfoResponse info)
     {
         var given = (info.Labels ?? []).OfType<string>().Where(label => label.Length <= MaxLabelLength).Take(MaxLabels)

@@ -14,14 +14,14 @@ internal enum TreeEntryKind : byte
 }
 
 /// <param name="Depth">1 for the root's children; 0 ends the index</param>
-/// <param name="Stamp">the file's version when it was sent; default if it could change without a new stamp</param>
+/// <param name="Stamp">inode, size and times of the file when sent; default if these could miss a change</param>
 internal readonly record struct TreeEntry(int Depth, string Name, TreeEntryKind Kind, TreeStamp Stamp);
 
 internal readonly record struct TreeBlock(long Offset, int Length, UInt128 Hash);
 
 /// <summary>
-/// Reads an index: the receiver's files, in the order of a sorted depth-first walk. Each entry is followed by the
-/// hashes of its blocks; holes have none.
+/// Reads an index, like rsync's file list with block checksums: the receiver's files, in the order of a sorted
+/// depth-first walk. Each entry is followed by the hashes of its blocks; the holes of sparse files have none.
 /// </summary>
 internal sealed class TreeIndex
 {

@@ -6,7 +6,7 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Api.Plugins.Reviews;
 
-/// <summary>Sends the specs of one request to the admission plugins, each spec once.</summary>
+/// <summary>Sends each spec of a request once to the admission plugins, like validating admission webhooks.</summary>
 internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = false)
 {
     public const string Route = "/v1/admission/review";
@@ -68,10 +68,15 @@ internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = fals
             throw ApiException.Unavailable(
                 $"{subject} was not accepted, because admission plugin {failed.Plugin.Name} could not review it: "
                 + failed.Failure, ErrorCodes.AdmissionUnavailable);
-        foreach (var (plugin, verdict, failure) in outcomes)
-            _warnings.AddRange((verdict?.Warnings.Select(text => $"admission plugin {plugin.Name}: {text}")
-                    ?? [$"{subject} was accepted without a review by admission plugin {plugin.Name}: {failure}"])
-                .Except(_warnings).ToArray());
+        foreach (var outcome in outcomes)
+            _warnings.AddRange(WarningsOf(subject, outcome).Except(_warnings).ToArray());
+    }
+
+    private static IEnumerable<string> WarningsOf(string subject, Outcome outcome)
+    {
+        var (plugin, verdict, failure) = outcome;
+        return verdict?.Warnings.Select(text => $"admission plugin {plugin.Name}: {text}")
+            ?? [$"{subject} was accepted without a review by admission plugin {plugin.Name}: {failure}"];
     }
 
     private async Task<Outcome> CallAsync(PluginRecord plugin, PluginCall call, CancellationToken ct)

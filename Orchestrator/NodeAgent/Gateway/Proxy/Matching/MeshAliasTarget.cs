@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
-/// <summary>The services behind an alias: one port of a service name, which is like a Kubernetes Service.</summary>
+/// <summary>Balances requests over the services behind an alias, like one port of a Kubernetes Service.</summary>
 internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> upstreams)
 {
     private uint _requests;
@@ -15,6 +15,7 @@ internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> 
         var tasks = 0;
         foreach (var upstream in upstreams)
             tasks += upstream.Service.Tasks.Length;
+        // Session affinity by client address, or else round robin.
         var ticket = alias.BySource ? StableHash.Of(client) : Interlocked.Increment(ref _requests);
         var index = (int)(ticket % (ulong)Math.Max(tasks, 1));
         foreach (var upstream in upstreams)
