@@ -2,7 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>API calls for the causes of failures. A refusal does not change the outcome of the command.</summary>
+/// <summary>Fetches why tasks failed. A permanent API error does not change the outcome of the command.</summary>
 internal static class FailureClient
 {
     /// <returns>empty from version 0.3 and earlier, which lack the route</returns>

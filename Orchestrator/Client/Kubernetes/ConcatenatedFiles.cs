@@ -5,8 +5,9 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Kubernetes;
 
 /// <summary>
-/// Reads the output of <c>cat *.yaml</c>, which may lack separators and final newlines. Only if the text does not parse
-/// as it is, is it split where a new object appears to start. "Attached" text directly follows the last file's value.
+/// Reads the output of <c>cat *.yaml</c>, which may lack separators and final newlines. Text that does not parse is
+/// split where a new object appears to start. After a missing newline, the next file's first line is "attached" to the
+/// last value, as in <c>port: 80---</c> or <c>port: 80apiVersion: v1</c>.
 /// </summary>
 internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, ProblemList problems)
 {
@@ -90,7 +91,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
                 RefuseAttachedComment(next.Index);
                 return next.Index;
             }
-            if (text[next.Index - 1] == '\n')
+            if (text[next.Index - 1] == '\n') // only a key that starts a line belongs to the current object
                 keys.Add(next.Value);
         }
         return text.Length;
@@ -125,8 +126,9 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     private static partial Regex BraceOrLiteral();
 
     /// <summary>
-    /// Where an object may start. By line of the pattern: a separator or identifying top-level key; <c>apiVersion</c>,
-    /// then <c>kind</c>, in mid-line, if another top-level key follows; a JSON object's brace that starts no value.
+    /// Where an object may start. The pattern's lines match: (1) <c>---</c> or an identifying key that starts a line;
+    /// (2) an attached <c>apiVersion</c> and (3) an attached <c>kind</c>, with no space before it and another top-level
+    /// key after it; (4) a JSON object's brace that starts a line, or is attached and does not start a value.
     /// </summary>
     [GeneratedRegex(
         """
@@ -141,6 +143,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     [GeneratedRegex(@"---(?=\n(?>\n|#.*)*\z)(?<=(?:[^-\s](?:-{5})?|(?:\A|\n)---)---)(?<!\n *#.*)")]
     private static partial Regex AttachedSeparator();
 
+    /// <summary>Three dashes attached to a document's last value, outside a comment.</summary>
     [GeneratedRegex(@"---(?=\n*\z|\n---\s)(?<=[^-\s]---)(?<!#.*)")]
     private static partial Regex SeparatorInLastValue();
 

@@ -14,10 +14,7 @@ public sealed record StackRevisionDto
     [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 
-    /// <summary>
-    /// <c>deployed</c>, <c>failed</c>, <c>superseded</c>, <c>unfinished</c>, or <c>external</c> for other commands'
-    /// changes.
-    /// </summary>
+    /// <summary>One of: deployed, failed, superseded, unfinished, external (changes by other commands).</summary>
     public string Status { get; set; } = "";
 
     public string? MadeBy { get; set; }
@@ -29,7 +26,6 @@ public sealed record StackRevisionDto
     public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
 }
 
-/// <summary>A change of one object of a stack.</summary>
 public sealed record StackChangeDto
 {
     public const string Service = "service";

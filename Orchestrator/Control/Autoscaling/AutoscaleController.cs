@@ -70,17 +70,22 @@ public sealed class AutoscaleController : IController
         var decision = stored == current
             ? Evaluate(context, service, policy, tracked, current)
             : new() { At = now, From = stored, To = current, Desired = current, Cause = ScalingCause.Bounds };
-        var obstacle = ObstacleOf(decision);
-        if (obstacle != tracked.Obstacle)
-            (tracked.Obstacle, tracked.ObstacleSince) = (obstacle, now);
-        var hasObstacleChanged = obstacle != ObstacleOf(record?.Decisions.LastOrDefault())
-            && now - tracked.ObstacleSince >= MinObstacleDuration;
+        var hasObstacleChanged = TrackObstacle(tracked, ObstacleOf(decision), record, now);
         if (decision.To == decision.From && !hasObstacleChanged)
             return new([], now + Interval);
         var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
         if (decision is { Cause: ScalingCause.Request, To: > 0 } && state.AwaitsVerification(service))
             message = "scaled from 0 to 1: an update is verified with one task";
         return new([TransactionFor(state, service, record, decision with { Message = message })], now + Interval);
+    }
+
+    /// <returns>whether the obstacle differs from the stored one, and has lasted long enough to be stored</returns>
+    private static bool TrackObstacle(ScalingState tracked, string obstacle, AutoscaleRecord? old, DateTimeOffset now)
+    {
+        if (obstacle != tracked.Obstacle)
+            (tracked.Obstacle, tracked.ObstacleSince) = (obstacle, now);
+        return obstacle != ObstacleOf(old?.Decisions.LastOrDefault())
+            && now - tracked.ObstacleSince >= MinObstacleDuration;
     }
 
     private ScalingDecision Evaluate(

@@ -38,6 +38,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     /// <summary>Data that is missing for this long restarts the window for scaling down.</summary>
     private static readonly TimeSpan LongGap = TimeSpan.FromSeconds(15);
 
+    /// <summary>The highest recommendation in the scale-down stabilization window.</summary>
     private readonly SlidingMaximum _highest = new(policy.Down.Window);
 
     /// <summary>The lowest recommendation in the scale-up window, stored as negated counts.</summary>
@@ -46,7 +47,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private readonly ScalingRates _rates = new(policy);
     private ScalingInput? _last;
 
-    /// <summary>Null while there is data. MinValue counts as a <see cref="LongGap"/>.</summary>
+    /// <summary>Null while there is data. MinValue, at the start and at zero replicas, counts as a long gap.</summary>
     private DateTimeOffset? _missingSince = DateTimeOffset.MinValue;
 
     /// <summary>Counts a change from before this instance existed against the rates. Call it oldest first.</summary>
@@ -58,7 +59,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         if (_last is not null)
             _rates.Add(_last.Now, input.Current - _last.Current);
         else if (policy.Up.Window > TimeSpan.Zero)
-            _lowest.Add(input.Now, -input.Current);
+            _lowest.Add(input.Now, -input.Current); // a new instance waits a whole window before it scales up
         _last = input;
         var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
         if (decision.To > policy.Max)
@@ -106,7 +107,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         return ApplyLimits(decision with { To = decision.Desired }, input, stable, lacksData);
     }
 
-    /// <summary>Each limit may adjust the count. The decision reports the last one that did.</summary>
+    /// <summary>Each limit may override the earlier ones. The decision reports the last that changed it.</summary>
     private ScalingDecision ApplyLimits(ScalingDecision decision, ScalingInput input, int stable, bool lacksData)
     {
         var (now, current) = (input.Now, input.Current);
@@ -114,8 +115,10 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         Limit(Math.Min(decision.To, policy.Max), ScalingLimit.Maximum);
         if (lacksData && decision.Desired <= current)
             return decision with { To = current, Limit = ScalingLimit.MissingData };
-        Limit(decision.To > current ? Math.Min(decision.To, stable) : Math.Max(decision.To, Math.Min(stable, current)),
-            ScalingLimit.Stabilization);
+        var stabilized = decision.To > current
+            ? Math.Min(decision.To, stable)
+            : Math.Max(decision.To, Math.Min(stable, current));
+        Limit(stabilized, ScalingLimit.Stabilization);
         if (input.IsUpdating)
             Limit(Math.Max(decision.To, current), ScalingLimit.Update);
         var rules = decision.To > current ? policy.Up : policy.Down;

@@ -5,10 +5,11 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses the restic snapshot of a restore. A backup saves several volumes (partners) while their tasks are stopped,
-/// so the partners that the tasks still use (siblings) are restored too, from the same backup. The default is the
-/// newest good snapshot: one without a <see cref="SnapshotHistory.DefectOf"/>. A cluster that was restored from a
-/// backup (a fork) may share the repository with its original; <see cref="BackupOwners"/> tells them apart. Pure.
+/// Chooses the restic snapshot of a restore: the requested one, or else the newest good one, which has no
+/// <see cref="SnapshotHistory.DefectOf"/>. Partners (volumes that one backup saved as a consistency group) are restored
+/// too if they are still siblings (volumes that the same tasks write to). A copy is a volume's data on one node, and a
+/// lineage is an ID that changes when the data is replaced. A cluster that was restored from a backup (a fork) may
+/// share the repository with its original; <see cref="BackupOwners"/> tells them apart. Pure.
 /// </summary>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
@@ -17,7 +18,9 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     /// <summary>False if the caller also restores the other volumes of the tasks.</summary>
     public bool WarnsAboutSiblings { get; init; } = true;
 
-    private bool SkipsPartners => run.IsAlone || run.Source != run.Volume;
+    private bool IsFromSameVolume => run.Source == run.Volume;
+
+    private bool SkipsPartners => run.IsAlone || !IsFromSameVolume;
 
     private BackupOwners Owners => history.Owners;
 
@@ -29,19 +32,12 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (run.Snapshot.Length == 0)
             RequireUnambiguous(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
-        if (isDump && run.Settings.Command.IsEmpty)
-            throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
-                + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
-                + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
-        // A file snapshot may predate the policy's use of dumps, so only a command from the request is an error.
-        if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
-            throw StorageException.Conflict(
-                $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
+        RequireMatchingCommand(snapshot, isDump);
         var others = SkipsPartners ? [] : PartnersToRestore(snapshot);
         var first = run with
         {
             Snapshot = snapshot.Id,
-            Lineage = run.Source == run.Volume ? history.LineageOf(run.Source).AfterRestoreOf(snapshot) : "",
+            Lineage = IsFromSameVolume ? history.LineageOf(run.Source).AfterRestoreOf(snapshot) : "",
             Group = others.Count > 0 ? run.Id : "",
         };
         if (!isDump)
@@ -50,6 +46,18 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         foreach (var warning in WarningsOf(snapshot).Concat(siblingWarnings))
             first = first.WithWarning(warning);
         return [first, .. others.Select(volume => RunOf(volume, snapshot))];
+    }
+
+    private void RequireMatchingCommand(ResticSnapshot snapshot, bool isDump)
+    {
+        if (isDump && run.Settings.Command.IsEmpty)
+            throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
+                + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
+                + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
+        // A file snapshot may predate the policy's use of dumps, so only a command from the request is an error.
+        if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
+            throw StorageException.Conflict(
+                $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
     }
 
     private static BackupRun AsFileRestore(BackupRun restore) => restore with
@@ -131,17 +139,16 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     /// <summary>A stale copy, left by a move or failover. It matters only if the current copy lacks its data.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
     {
-        if (run.Source != run.Volume
-            || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
+        if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
             return null;
         var lineage = SnapshotNames.LineageOf(snapshot);
         var hasFailedOver = active.Warning.Length > 0 && active.Lineage != lineage;
         if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false })
             return null;
         return state.Volumes.StartingWith($"{active.Name}/").Select(row => row.Value)
-            .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, Removal.Length: 0 }
-                && copy.Lineage == lineage && state.Node(copy.NodeId) is { IsDown: false }
-                && copy.Generation > snapshot.Time.ToUnixTimeMilliseconds())
+            .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, Removal.Length: 0 })
+            .Where(copy => copy.Lineage == lineage && state.Node(copy.NodeId) is { IsDown: false })
+            .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds()) // about when it became stale
             .MaxBy(copy => copy.Generation);
     }
 
@@ -177,13 +184,15 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private IEnumerable<string> WarningsOf(ResticSnapshot snapshot)
     {
-        if (Owners.RankOf(snapshot) == 0 && SnapshotNames.OwnerOf(snapshot) is { } other)
+        var isFromUnrelatedCluster = Owners.RankOf(snapshot) == 0;
+        if (isFromUnrelatedCluster && SnapshotNames.OwnerOf(snapshot) is { } other)
             yield return $"snapshot {snapshot.Id[..8]} was taken by another cluster, {other}";
         var nodeIds = BackupCatalog.ActiveCopies(state, run.Namespace, run.Source).Select(copy => copy.NodeId);
         var unreported = new PendingReports(state, default).UnreportedNodes.ExceptBy(nodeIds, node => node.Id).ToList();
-        if (unreported.Count > 0 && run.Source == run.Volume)
+        if (unreported.Count > 0 && IsFromSameVolume)
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
+        // An undo snapshot is the one that is taken just before a restore.
         if (!SnapshotNames.IsUndo(snapshot) && history.DefectOf(run.Source, snapshot) is { } flaw)
             yield return $"snapshot {snapshot.Id[..8]} {flaw}";
         var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsUndo(s), snapshot);

@@ -42,13 +42,14 @@ public static class JobRuns
             || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
             || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
         var scheduledUpTo = scheduleChanged ? now : job.ScheduledUpTo ?? now;
+        var hasSameWork = HaveSameWork(old.Spec, spec);
         job = job with
         {
             ScheduledUpTo = isScheduled ? scheduledUpTo : null,
-            Runs = [.. job.Runs.Select(run => run.IsOpen && HaveSameWork(old.Spec, spec)
-                ? run with { Template = template } : run)],
+            Runs = [.. job.Runs.Select(run => run.IsOpen && hasSameWork ? run with { Template = template } : run)],
         };
-        if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
+        var mustRerun = IsForced(old, spec) || (!isScheduled && !hasSameWork);
+        if (!mustRerun)
             return job;
         var mayOverlap = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
         return WithNewRun(mayOverlap ? job : WithRunsStopped(job, now), template, now, dueAt: null);
@@ -104,8 +105,8 @@ public static class JobRuns
             plan.WakeAt(plan.Now + OneShots.Poll);
             return true;
         }
-        if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !plan.State.Services.Values
-            .SelectMany(other => UpdateGate.AwaitedJobs(plan.State, other)).Any(awaited => awaited.Id == job.Id))
+        var awaitedJobs = plan.State.Services.Values.SelectMany(other => UpdateGate.AwaitedJobs(plan.State, other));
+        if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !awaitedJobs.Any(awaited => awaited.Id == job.Id))
             return false;
         plan.WakeAt(plan.Now + ExpiryRetry);
         return true;
@@ -133,13 +134,13 @@ public static class JobRuns
             return job with { ScheduledUpTo = plan.Now };
         if (schedule.LastBetween(from, plan.Now) is not { } due)
             return job;
-        job = job with { ScheduledUpTo = due };
+        job = job with { ScheduledUpTo = due }; // even if this run is skipped below
         var overlap = ServiceOptions.ScheduleOverlap.Of(service.Spec);
         var isBlocked = overlap == JobOverlap.Forbid
             ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
             : job.Runs.Count(run => run.IsOpen) >= MaxRuns;
-        if (isBlocked || ServiceOptions.ScheduleSuspended.Of(service.Spec)
-            || (plan.Now - due > MaxLateness && !ServiceOptions.RunMissed.Of(service.Spec)))
+        var isMissed = plan.Now - due > MaxLateness && !ServiceOptions.RunMissed.Of(service.Spec);
+        if (isBlocked || isMissed || ServiceOptions.ScheduleSuspended.Of(service.Spec))
             return job;
         if (overlap != JobOverlap.Allow)
             job = WithRunsStopped(job, plan.Now);
@@ -153,27 +154,25 @@ public static class JobRuns
         var failures = failed.Count(TaskEnds.CountsAsFailure)
             + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
-            return Ended(
-                JobOutcome.Failed,
+            return Ended(JobOutcome.Failed,
                 $"{failures} tasks failed, exceeding the backoff limit of {limit}{LastError(failed)}");
         var done = plan.CompletedSlots.Count(slot => slot.Run == run.Number);
         var givenUp = failed.Count(task => Restarts.IsFinal(plan.State, task));
         var isFinished = service.Spec.Mode.Kind == ModeKind.GlobalJob
             ? GlobalTasks.HasRunFinished(plan, service.Id, run)
             : (ulong)(done + givenUp) >= service.Spec.Mode.TotalCompletions;
-        if (!isFinished)
-        {
-            var last = service.Job!.LastRun;
-            // An older run whose tasks only wait or retry is ended, so that runs do not pile up.
-            if (run.Number == last || !StalledRuns.IsStalled(plan, run))
-                return run;
-            return failures == 0
-                ? Ended(JobOutcome.Stopped, $"replaced by run {last}")
-                : Ended(JobOutcome.Failed, $"not retried, since run {last} has started");
-        }
-        return givenUp == 0
-            ? Ended(JobOutcome.Complete, "")
-            : Ended(JobOutcome.Failed, $"{givenUp} of {done + givenUp} tasks failed permanently{LastError(failed)}");
+        if (isFinished && givenUp == 0)
+            return Ended(JobOutcome.Complete, "");
+        if (isFinished)
+            return Ended(JobOutcome.Failed,
+                $"{givenUp} of {done + givenUp} tasks failed permanently{LastError(failed)}");
+        var last = service.Job!.LastRun;
+        // An older run whose tasks only wait or retry is ended, so that runs do not pile up.
+        if (run.Number == last || !StalledRuns.IsStalled(plan, run))
+            return run;
+        return failures == 0
+            ? Ended(JobOutcome.Stopped, $"replaced by run {last}")
+            : Ended(JobOutcome.Failed, $"not retried, since run {last} has started");
 
         JobRun Ended(JobOutcome outcome, string message) =>
             run with { EndedAt = plan.Now, Outcome = outcome, Message = message };
@@ -188,17 +187,16 @@ public static class JobRuns
     private static ImmutableArray<JobRun> Retained(
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
-        var ended = runs.Count(run => !run.IsOpen);
-        return [.. runs.Where(run => run.IsOpen || StaysWithJob(run) || (ended-- <= history && !HasExpired(run)))];
+        var recent = runs.Where(run => !run.IsOpen).TakeLast(history).Select(run => run.Number).ToHashSet();
+        return [.. runs.Where(run => run.IsOpen || StaysWithJob(run) || IsRetainedHistory(run))];
 
         // Without a schedule, the last run is removed only together with its job.
         bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
 
-        bool HasExpired(JobRun run) =>
-            ServiceOptions.TimeToLive.Of(spec) is { } time && !IsFuture(plan, run.EndedAt!.Value + time);
+        bool IsRetainedHistory(JobRun run) => recent.Contains(run.Number)
+            && (ServiceOptions.TimeToLive.Of(spec) is not { } time || IsFuture(plan, run.EndedAt!.Value + time));
     }
 
-    /// <summary>Also schedules a wake-up for a future moment.</summary>
     private static bool IsFuture(TaskPlan plan, DateTimeOffset time)
     {
         if (time <= plan.Now)

@@ -29,7 +29,7 @@ public static class UnfitTasks
                 continue;
             if (UnmetConstraint(state, task, node) is { } unmet)
             {
-                if (task is not { Run: 0, Status.State: TaskState.Running })
+                if (task is not { Run: 0, Status.State: TaskState.Running }) // Run is 0 outside of jobs
                     unfit.Add(new UnfitTask(task, StopCause.Constraints, unmet));
             }
             else if (LostResource(task, node) is { } lost)
@@ -58,7 +58,7 @@ public static class UnfitTasks
             && state.Nodes.Values.Any(node => node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null);
     }
 
-    /// <summary>For a task with an unmet constraint: with no replacement, its disruption would never end.</summary>
+    /// <summary>A disruption budget keeps an unfit task with no other node: its disruption would never end.</summary>
     public static bool IsKeptByBudget(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.HasBudget(state, task) && !HasOtherNode(state, task);
 

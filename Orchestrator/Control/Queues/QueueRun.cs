@@ -5,9 +5,10 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// Orders one scheduling decision while queues (one per namespace) are enabled: nominated tasks (for which others were
-/// preempted), then replacements in updates, then batches from the queues by weighted dominant resource fairness.
-/// A queue above its guarantee is borrowing. A hold reserves a node for a large task, so small ones cannot starve it.
+/// Orders one scheduling pass while queues (one per namespace, as in Kueue) are enabled: nominated tasks (for which
+/// others were preempted), then replacements in updates, then batches from the queues by weighted dominant resource
+/// fairness. A queue's level is its dominant share, and a queue above its guarantee is borrowing. A hold reserves a
+/// node for a large task, so that small ones cannot starve it. A group or batch is a range of identical tasks.
 /// </summary>
 internal sealed class QueueRun
 {
@@ -76,26 +77,16 @@ internal sealed class QueueRun
             _run.WakeAt(deadline);
     }
 
-    /// <summary>Sorts the group's range of the task array by category, and adds each part to its list.</summary>
+    /// <summary>Adds each part of the group to the list for its category.</summary>
     private void Split(TaskGroup group, List<TaskGroup> nominated, List<TaskGroup> replacing)
     {
         var queue = _shares.Of(group.Request.Spec.Namespace);
         var members = _tasks[group.From..group.To];
         // Excludes the restart delay, whose backoff then also slows a failing task's preemptions.
         _waitingSince[group.Key] = members.Min(Restarts.EarliestStartOf);
-        var categories = Array.ConvertAll(members, task => CategoryOf(task, group));
-        var next = group.From;
-        for (var category = Category.Nominated; category <= Category.Queued; category++)
-        {
-            var from = next;
-            for (var at = 0; at < members.Length; at++)
-                if (categories[at] == category)
-                    _tasks[next++] = members[at];
-            if (next == from)
-                continue;
-            var part = group.Slice(from, next);
+        foreach (var (category, part) in SortByCategory(group, members))
             if (category == Category.Nominated)
-                nominated.AddRange(Enumerable.Range(from, next - from).Select(at => group.Slice(at, at + 1)));
+                nominated.AddRange(Enumerable.Range(part.From, part.To - part.From).Select(i => group.Slice(i, i + 1)));
             else if (category == Category.Replacing)
                 replacing.Add(part);
             else if (category == Category.Holding)
@@ -104,6 +95,21 @@ internal sealed class QueueRun
                 backlog.Enqueue(part);
             else
                 _backlogs.Add(queue, new([part]));
+    }
+
+    /// <summary>Reorders the group's range of the task array, and yields each category's part of it.</summary>
+    private IEnumerable<(Category Category, TaskGroup Part)> SortByCategory(TaskGroup group, ServiceTask[] members)
+    {
+        var categories = Array.ConvertAll(members, task => CategoryOf(task, group));
+        var next = group.From;
+        for (var category = Category.Nominated; category <= Category.Queued; category++)
+        {
+            var from = next;
+            for (var at = 0; at < members.Length; at++)
+                if (categories[at] == category)
+                    _tasks[next++] = members[at];
+            if (next > from)
+                yield return (category, group.Slice(from, next));
         }
     }
 
@@ -225,6 +231,12 @@ internal sealed class QueueRun
         if (wakes != WakeEvents.None)
             _wakeEvents[batch.Key] = _wakeEvents.GetValueOrDefault(batch.Key)
                 | (wakes.HasFlag(WakeEvents.TaskEnds) ? WakeEvents.All : wakes);
+        return ClaimCapacityForBlocked(batch, queue, demand, isReplacement);
+    }
+
+    private bool ClaimCapacityForBlocked(
+        TaskGroup batch, QueueShare queue, ImmutableArray<Demand> demand, bool isReplacement)
+    {
         var hasClaim = false;
         foreach (var blocked in _run.Blocked!)
             hasClaim = _claims.Resolve(

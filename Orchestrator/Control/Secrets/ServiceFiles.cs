@@ -6,6 +6,7 @@ namespace Orchestrator.Control.Secrets;
 /// <summary>The secrets and configs that a service references. Pure.</summary>
 public static class ServiceFiles
 {
+    /// <summary>The services that reference the secret or config, from the store's secondary index (claims).</summary>
     public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
         state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
 

@@ -19,7 +19,7 @@ public static class VolumeProgress
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
                 Update(state, draft, task, mount, neverCreated);
-        // A backup, restore or move stops the tasks and locks ("holds") the copy. A resumed task may have changed it.
+        // A backup, restore or move stops the tasks and locks the copy (Hold). A task that resumes breaks the lock.
         foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
             if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
                 draft.Put(held with { Hold = hold with { IsBroken = true } });
@@ -33,7 +33,7 @@ public static class VolumeProgress
         var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;
         if (draft.ActiveOn(mount.Name, task.NodeId!.Value) is not { } volume)
         {
-            // The task was placed just before the cluster began to track volumes.
+            // The task was placed just before the cluster began to track volumes, so the record is created now.
             if (hasStarted && draft.CopiesOf(mount.Name).All(copy => copy.IsActive))
                 VolumeAdoption.Adopt(state, draft, task, mount);
             return;
@@ -56,19 +56,20 @@ public static class VolumeProgress
     private static bool IsRejectedOrShutDown(ServiceTask task) =>
         task.Status.State is TaskState.Rejected or TaskState.Shutdown;
 
-    /// <summary>Moves a slot, such as <c>db.1</c>, once its new task runs: until then its node may return.</summary>
+    /// <summary>Moves a slot (replica), such as <c>db.1</c>, once it runs: until then its node may return.</summary>
     private static void CompleteFailover(StateSnapshot state, VolumeDraft draft, Volume target, string slot)
     {
         if (draft.OfSlot(target.Name, slot) is { } source)
         {
             var remaining = source.Slots.Remove(slot);
-            // The only copy (IsBound) becomes stale unless a slot of an existing service still uses it.
-            var isReplaced = source.IsBound
-                && remaining.All(
-                    other => state.In(source.Namespace).ServiceNamed(other[..other.LastIndexOf('.')]) is null);
+            // A copy that all tasks share (IsBound) becomes stale unless a slot of an existing service still uses it.
+            var isReplaced = source.IsBound && !remaining.Any(other => HasService(state.In(source.Namespace), other));
             draft.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
             target = target with { IsPerNode = target.IsPerNode && !isReplaced };
         }
         draft.Put(target with { Slots = target.Slots.Add(slot) });
     }
+
+    private static bool HasService(StateSnapshot state, string slot) =>
+        state.ServiceNamed(slot[..slot.LastIndexOf('.')]) is not null;
 }

@@ -3,7 +3,6 @@ using System.Text.Json;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>A range of bytes in an archive.</summary>
 public readonly record struct ArchiveRange(long Offset, long Length);
 
 /// <param name="Names">as written in the archive; may be empty</param>

@@ -14,10 +14,7 @@ internal static partial class RuntimeFactory
     public const string Docker = "docker";
     public const string Process = "process";
 
-    /// <summary>
-    /// Runs once, when the host becomes a node. Later starts keep the choice, so that they find the same tasks even if
-    /// the engine starts after the daemon.
-    /// </summary>
+    /// <summary>Runs once: later starts keep the choice, to find their tasks even if the engine starts late.</summary>
     /// <exception cref="RuntimeException">Docker was requested but the engine does not respond</exception>
     public static async Task<string> ChooseAsync(HostContext context, CancellationToken ct)
     {

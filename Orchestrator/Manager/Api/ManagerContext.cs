@@ -27,13 +27,13 @@ public sealed record ManagerContext(
 
     public OneOffSessions OneOffs { get; init; } = new();
 
-    /// <summary>Null where no usage is collected.</summary>
+    /// <summary>Resource usage; null where none is collected.</summary>
     public IUsageSource? Usage { get; init; }
 
-    /// <summary>This manager's copy; null where none is kept.</summary>
+    /// <summary>This manager's copy of the usage history; null where none is kept.</summary>
     public IUsageTimelines? History { get; init; }
 
-    /// <summary>Resolves the hosts of domains for diagnosis.</summary>
+    /// <summary>Resolves the host names of services' domains in DNS, for diagnosis.</summary>
     public HostResolver Resolver { get; init; } = HostLookup.WithSystemAsync;
 
     /// <inheritdoc cref="Sessions.DispatchingContext.ProbeDataPaths"/>
@@ -52,7 +52,7 @@ public sealed record ManagerContext(
     /// <summary>The store is a scratch copy, and nothing outside of it may change.</summary>
     internal bool IsDryRun { get; init; }
 
-    /// <summary>The writes to the scratch copy will be stored together, unless one is refused.</summary>
+    /// <summary>The dry run prepares a deployment: its writes are stored together, unless one is refused.</summary>
     internal bool IsSubmission { get; init; }
 
     /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
@@ -69,7 +69,6 @@ public sealed record ManagerContext(
     /// <summary>By namespace: serializes writes under a quota, which would otherwise refuse each other.</summary>
     internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; init; } = new(StringComparer.Ordinal);
 
-    /// <summary>This manager on behalf of a request's caller.</summary>
     internal ManagerContext For(HttpContext http) => this with
     {
         Caller = Caller.Of(http),

@@ -24,36 +24,42 @@ internal sealed class ProblemDebouncer
         StateSnapshot state, ImmutableArray<Problem> problems, DateTimeOffset now)
     {
         var stored = state.All(StoredKinds.Problems);
-        var (changes, delays) = (new List<Change>(), new List<DateTimeOffset>());
+        var (changes, delays) = (new List<Change?>(), new List<DateTimeOffset>());
         foreach (var problem in problems)
-        {
-            var open = stored.GetValueOrDefault(problem.Id);
-            var isNew = open is null || (problem.IsCritical && !open.IsCritical);
-            var since = isNew ? _observed.GetValueOrDefault(problem.Id)?.NewSince ?? now : (DateTimeOffset?)null;
-            _observed[problem.Id] = new Observation(since, AbsentSince: null);
-            if (since is null)
-                continue;
-            var due = since.Value + (problem.MayBeTransient ? OpenDelay : TimeSpan.Zero);
-            if (due > now)
-                delays.Add(due);
-            else if (open is null)
-                changes.Add(Change.Create(RowOf(problem, ObjectMeta.New(now))));
-            else
-                changes.Add(Change.Update(RowOf(problem, open.Meta.Touched(now))));
-        }
+            changes.Add(ObservePresent(problem, stored.GetValueOrDefault(problem.Id), now, delays));
         foreach (var id in _observed.Keys.Union(stored.Keys).Except(problems.Select(problem => problem.Id)).ToList())
-        {
-            var observation = _observed.GetValueOrDefault(id) ?? new Observation(null, null);
-            var absentSince = observation.AbsentSince ?? now;
-            _observed[id] = observation with { AbsentSince = absentSince };
-            if (absentSince + ResolveDelay > now)
-                delays.Add(absentSince + ResolveDelay);
-            else if (stored.GetValueOrDefault(id) is { } resolved)
-                changes.Add(Change.Delete(resolved));
-            else
-                _observed.Remove(id);
-        }
-        return ([.. changes.Take(MaxChanges)], delays.Count > 0 ? delays.Min() : null);
+            changes.Add(ObserveAbsent(id, stored.GetValueOrDefault(id), now, delays));
+        return ([.. changes.OfType<Change>().Take(MaxChanges)], delays.Count > 0 ? delays.Min() : null);
+    }
+
+    private Change? ObservePresent(Problem problem, OpenProblem? open, DateTimeOffset now, List<DateTimeOffset> delays)
+    {
+        var isNew = open is null || (problem.IsCritical && !open.IsCritical);
+        var since = isNew ? _observed.GetValueOrDefault(problem.Id)?.NewSince ?? now : (DateTimeOffset?)null;
+        _observed[problem.Id] = new Observation(since, AbsentSince: null);
+        if (since is null)
+            return null;
+        var due = since.Value + (problem.MayBeTransient ? OpenDelay : TimeSpan.Zero);
+        if (due <= now)
+            return open is null
+                ? Change.Create(RowOf(problem, ObjectMeta.New(now)))
+                : Change.Update(RowOf(problem, open.Meta.Touched(now)));
+        delays.Add(due);
+        return null;
+    }
+
+    private Change? ObserveAbsent(string id, OpenProblem? open, DateTimeOffset now, List<DateTimeOffset> delays)
+    {
+        var observation = _observed.GetValueOrDefault(id) ?? new Observation(null, null);
+        var absentSince = observation.AbsentSince ?? now;
+        _observed[id] = observation with { AbsentSince = absentSince };
+        if (absentSince + ResolveDelay > now)
+            delays.Add(absentSince + ResolveDelay);
+        else if (open is not null)
+            return Change.Delete(open);
+        else
+            _observed.Remove(id);
+        return null;
     }
 
     public static ImmutableSortedDictionary<string, string> AttributesOf(Problem problem)

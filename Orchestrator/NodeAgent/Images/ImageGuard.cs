@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Images;
 
-/// <summary>Protects needed images of <c>swarmnet image push</c> from Docker's prune, and detects removals.</summary>
+/// <summary>Keeps Docker's prune from removing needed <c>swarmnet image push</c> images; detects removals.</summary>
 /// <param name="readUse">queries the leader for the images that services use; null if no leader responds</param>
 internal sealed partial class ImageGuard(
     AgentContext agent, NodeStorage storage, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)
@@ -27,7 +27,7 @@ internal sealed partial class ImageGuard(
     {
         if (storage.Images is not { } images)
             return;
-        var mayHaveProtected = false; // if so, a round must succeed even after the last pushed image is gone
+        var mayHaveProtected = false; // protection may remain after the last pushed image is gone, and must be released
         while (true)
         {
             if (images.Pushed.IsEmpty && !mayHaveProtected)
@@ -36,7 +36,8 @@ internal sealed partial class ImageGuard(
                 continue;
             }
             await _changed.WaitAsync(Interval.Delay(Interlocked.Increment(ref _rounds), 0), ct);
-            mayHaveProtected = !await TryProtectAsync(images, ct) || !images.Pushed.IsEmpty;
+            var hasSucceeded = await TryProtectAsync(images, ct);
+            mayHaveProtected = !hasSucceeded || !images.Pushed.IsEmpty;
         }
     }
 

@@ -74,27 +74,31 @@ internal sealed class SinkReader(
     {
         var container = await InspectAsync(ct);
         _wasRunning = container?.State == ContainerState.Running;
-        if (container is not null)
+        if (container is null)
+            return await FinishRemovedAsync(ct);
+        var end = container.State == ContainerState.Created ? ReadEnd.Complete : await ReadAsync(container, ct);
+        if (end == ReadEnd.Reopen)
+            return false;
+        if (await InspectAsync(ct) is not { } current)
         {
-            var end = container.State == ContainerState.Created ? ReadEnd.Complete : await ReadAsync(container, ct);
-            if (end == ReadEnd.Reopen)
-                return false;
-            if (await InspectAsync(ct) is { } current)
-            {
-                // A log that was opened before the exit may have gained files that a late reader has not seen.
-                if (end == ReadEnd.Late && _wasRunning)
-                    return false;
-                await SetCompleteAsync(true, ct);
-                return current.State != ContainerState.Running;
-            }
             if (end == ReadEnd.Complete)
                 await SetCompleteAsync(true, ct);
+            return await FinishRemovedAsync(ct);
         }
+        // A log that was opened before the exit may have gained files that a late reader has not seen.
+        if (end == ReadEnd.Late && _wasRunning)
+            return false;
+        await SetCompleteAsync(true, ct);
+        return current.State != ContainerState.Running;
+    }
+
+    private async Task<bool> FinishRemovedAsync(CancellationToken ct)
+    {
         await AbandonLogAsync("lines may be missing: the container was removed before its log was read", ct);
         return IsRemoved = true;
     }
 
-    /// <summary>A late reader reopens the log when idle: at the next line, the container may be removed.</summary>
+    /// <summary>A late reader reopens the log once idle: by the next line, the container may be gone.</summary>
     private async Task<ReadEnd> ReadAsync(ContainerObservation container, CancellationToken ct)
     {
         using var idle = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
@@ -142,13 +146,9 @@ internal sealed class SinkReader(
                 await SetCompleteAsync(false, ct);
             if (resumption.Take(line, out var followsGap) is not { } position)
                 continue;
-            if (followsGap)
-                await QueueGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
-            AdvanceTo(position);
-            var begin = clock.GetTimestamp();
-            await queue.WriteAsync(new SinkEntry(_container, line), ct);
+            var waited = await QueueLineAsync(line, position, followsGap, ct);
             var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
-            paused = isCaughtUp ? TimeSpan.Zero : paused + clock.GetElapsedTime(begin);
+            paused = isCaughtUp ? TimeSpan.Zero : paused + waited;
             if (IsLate() && _wasRunning && !isRemoved)
                 idle.CancelAfter(IdleTimeout);
         }
@@ -157,12 +157,19 @@ internal sealed class SinkReader(
 
     private bool IsNewSystemMessage => _atSystemMessage is null || _atSystemMessage.Position != _container.Position;
 
-    private void AdvanceTo(SinkPosition position)
+    /// <returns>how long the line waited for space in the queue</returns>
+    private async ValueTask<TimeSpan> QueueLineAsync(
+        LogLine line, SinkPosition position, bool followsGap, CancellationToken ct)
     {
+        if (followsGap)
+            await QueueGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
         // The start is recorded even while the sink is down, so that a rotation is detected after a restart.
         if (_container.Position is null)
-            progress.Put(_container with { Position = position with { Number = 0 } });
+            progress.Put(_container with { Position = position with { Number = 0 } }); // just before this line
         _container = _container with { Position = position, IsComplete = false };
+        var begin = clock.GetTimestamp();
+        await queue.WriteAsync(new SinkEntry(_container, line), ct);
+        return clock.GetElapsedTime(begin);
     }
 
     private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>

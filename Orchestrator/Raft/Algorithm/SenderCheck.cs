@@ -9,10 +9,7 @@ internal sealed class SenderCheck(RaftState state, Election election)
             ? message.IsAllowedAfterRemoval() && message.Term == state.Term
             : state.Members.Has(message.From) || message.From == state.Leader || IsAllowedFromUnknown(message));
 
-    /// <summary>
-    /// A lagging member may not know a newer member that is now the leader or needs its vote. Unknown senders are
-    /// accepted only while there is no active leader.
-    /// </summary>
+    /// <summary>A lagging member may not know a newer leader or candidate. Applies only without a leader.</summary>
     private bool IsAllowedFromUnknown(Message message) => !election.HasLeader && message
         is Message.Append or Message.SnapshotChunk or Message.PreVote or Message.Vote { IsTransfer: false };
 }

@@ -35,8 +35,8 @@ internal static class CompletionHook
 
     private static async Task<IReadOnlyList<string>> NamesAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
-        var typed = GlobalOptions.Read(run.Arguments);
-        foreach (var (word, next) in typed.Args.Zip(typed.Args.Skip(1)))
+        var typed = GlobalOptions.Read(run.Arguments); // the global flags in the line that is being completed
+        foreach (var (word, next) in typed.Args.Zip(typed.Args.Skip(1))) // some may also follow the command
             if (word.Split('=', 2) is var parts && GlobalOptions.MayFollowCommand(parts[0]))
                 typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
         var address = new AddressSelection(run.Globals with
@@ -44,9 +44,8 @@ internal static class CompletionHook
             Host = typed.Host ?? run.Globals.Host, Namespace = typed.Namespace ?? run.Globals.Namespace,
             Context = typed.Context ?? run.Globals.Context,
         }, run.Context) { RenewsLogin = false }.Select();
-        // ssh might ask for a password in the middle of the command line.
         using var transport = address.Transport;
-        if (address.Ssh is not null)
+        if (address.Ssh is not null) // ssh might ask for a password in the middle of the command line
             return [];
         using var api = new ApiClient(address, run.Context.Clock) { Timeout = RequestTimeout };
         return [.. await kind.ListNamesAsync(api, ct)];

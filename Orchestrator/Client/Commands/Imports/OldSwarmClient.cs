@@ -68,7 +68,6 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         };
     });
 
-    /// <summary>Only the nodes and tasks.</summary>
     public Task<OldSwarm> ReadTasksAsync(CancellationToken ct) => CallAsync(async () => new OldSwarm
     {
         Nodes = await _api.ListNodesAsync(null, ct), Tasks = await _api.ListTasksAsync([], ct),

@@ -5,10 +5,7 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>
-/// Explains where the scheduler would place a task, using the scheduler's own filters and ranks. Evaluates every node.
-/// Pure; not thread-safe.
-/// </summary>
+/// <summary>Explains a placement by the scheduler's filters and ranks of all nodes. Pure; not thread-safe.</summary>
 public sealed class Explainer
 {
     private readonly StateSnapshot _state;

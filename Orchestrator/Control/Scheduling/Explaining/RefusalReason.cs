@@ -36,7 +36,6 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
         return new($"no suitable node ({string.Join("; ", reasons)}){retry}", wakes);
     }
 
-    /// <summary>The reason for a task that is pinned to one node.</summary>
     /// <param name="node">null if the node was removed</param>
     public static RefusalReason ForPinnedTask(GroupNodes group, Candidate? node)
     {

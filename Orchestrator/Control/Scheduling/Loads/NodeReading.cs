@@ -23,7 +23,7 @@ internal sealed class NodeReading
     private NodeSample? _lastInput;
     private int _warmTasks;
 
-    /// <summary>In ticks: a task that has run since then is fully in the sample.</summary>
+    /// <summary>In ticks: a task that started no later than this is warm.</summary>
     private long _warmSince = long.MinValue;
     private LoadVector _hostUsage;
     private LoadVector? _background;
@@ -56,7 +56,8 @@ internal sealed class NodeReading
         var oldWarmSince = _warmSince;
         if (isNewSample)
         {
-            (_lastInput, Sample, _background) = (sample, sample?.Predicted is null ? null : sample, null);
+            (_lastInput, _background) = (sample, null);
+            Sample = sample?.Predicted is null ? null : sample;
             _warmSince = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
         }
         // Warm tasks stay warm unless the new sample is older or missing.
@@ -66,7 +67,7 @@ internal sealed class NodeReading
         if (isIncremental && !isNewSample)
             return true; // only new tasks have changed, and Predict adds those
         if (isIncremental)
-            RemoveWarmTasks();
+            _warmTasks += _newTasks.RemoveAll(task => task.Start <= _warmSince);
         else
             Scan(tasks);
         ComputeHostUsage(tasks);
@@ -100,22 +101,6 @@ internal sealed class NodeReading
         task.Status.State == TaskState.Running ? (task.RunningSince ?? task.Status.Timestamp).UtcTicks : long.MaxValue;
 
     private bool IsWarm(ServiceTask task) => StartOf(task) <= _warmSince;
-
-    private void RemoveWarmTasks()
-    {
-        var newTasks = CollectionsMarshal.AsSpan(_newTasks);
-        var kept = 0;
-        for (var at = 0; at < newTasks.Length; at++)
-        {
-            if (newTasks[at].Start <= _warmSince)
-                continue;
-            if (kept != at)
-                newTasks[kept] = newTasks[at];
-            kept++;
-        }
-        _warmTasks += newTasks.Length - kept;
-        CollectionsMarshal.SetCount(_newTasks, kept);
-    }
 
     /// <returns>false if a full scan is needed: only new tasks that were added or have changed are handled</returns>
     private bool TryUpdateNewTasks(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
@@ -171,12 +156,13 @@ internal sealed class NodeReading
     {
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
         var (rows, sampled) = (Sample!.Report.Tasks, 0);
-        // A node usually lists its tasks in the same order each time, which saves reading the other rows.
+        // A node usually lists its tasks in the same order each time, so try each task's previous row first.
         foreach (ref var entry in newTasks)
         {
-            entry.Row = (uint)entry.Row < rows.Length && rows[entry.Row].TaskId.Value == entry.Id ? entry.Row : -1;
-            entry.Sampled = entry.Row < 0 ? default : LoadVector.Of(rows[entry.Row].Rates);
-            sampled += entry.Row < 0 ? 0 : 1;
+            var isSameRow = entry.Row >= 0 && entry.Row < rows.Length && rows[entry.Row].TaskId.Value == entry.Id;
+            entry.Row = isSameRow ? entry.Row : -1;
+            entry.Sampled = isSameRow ? LoadVector.Of(rows[entry.Row].Rates) : default;
+            sampled += isSameRow ? 1 : 0;
         }
         for (var row = 0; row < rows.Length && sampled < newTasks.Length; row++)
         {

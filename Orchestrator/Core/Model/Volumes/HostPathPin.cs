@@ -16,9 +16,7 @@ public sealed record HostPathPin
     /// <summary>Identifies the node in messages after the node was removed.</summary>
     [Key(1)] public string Hostname { get; init; } = "";
 
-    /// <summary>
-    /// Newest first; older paths are kept for rollbacks. Empty if the service only has to start beside a pinned one.
-    /// </summary>
+    /// <summary>Newest first, kept for rollbacks. Empty if the service only has to start beside a pinned one.</summary>
     [Key(2)] public ImmutableArray<ProjectPath> Paths { get; init; } = [];
 
     /// <summary>A task has run on the node, or a user has chosen it.</summary>

@@ -59,10 +59,7 @@ public sealed class ChildProcess : IDisposable
         return start;
     }
 
-    /// <summary>
-    /// Writes and closes the input, and waits for the reader and the exit. If the reader fails or the call is
-    /// cancelled, the child and its descendants are killed.
-    /// </summary>
+    /// <summary>Writes and closes stdin, then awaits the exit. Errors and cancellation kill the process tree.</summary>
     /// <param name="read">consumes all redirected output</param>
     /// <returns>the exit code</returns>
     public async Task<int> RunAsync(string input, Func<CancellationToken, Task> read, CancellationToken ct)

@@ -5,10 +5,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 
 #pragma warning disable IDE1006 // The names are those of the manual pages.
 
-/// <summary>
-/// The calls of the C library that macOS shares with Linux, so the client may use them. None may be variadic, because
-/// macOS on arm64 passes such arguments differently.
-/// </summary>
+/// <summary>C library calls that the client may also use on macOS. None may be variadic: arm64 macOS differs.</summary>
 public static partial class Posix
 {
     public const short POLLIN = 1, POLLOUT = 4;

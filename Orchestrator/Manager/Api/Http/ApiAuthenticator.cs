@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Http;
 
 /// <summary>
 /// Authenticates callers of the API socket and loopback TCP. Being able to connect makes a caller an administrator.
-/// A command of the web UI sends its token to get fewer permissions.
+/// A CLI command that the web UI runs sends the UI's token, which reduces its permissions.
 /// </summary>
 internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
 {
@@ -29,7 +29,7 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
         var selected = NamespacePrefix.Selected(http);
         if (!http.Request.Headers.TryGetValue(TokenHeader, out var text))
             return new(Caller.Local.In(selected));
-        if (AccessToken.TryParse(text.ToString()) is null)
+        if (AccessToken.TryParse(text.ToString()) is null) // not a web UI token, so treat it as a user's credential
             return UserAuthentication.AuthenticateAsync(http, context, text.ToString());
         return new(WebUiTokens.Verify(context, text.ToString()) is { } token
             ? WebUiTokens.CallerOf(token, token.IsReadOnly ? AccessRole.WebUiViewer : AccessRole.WebUiCommand)

@@ -28,7 +28,7 @@ internal static class ServiceNameWrites
     {
         if (spec.Name != stored.Spec.Name)
             throw ApiException.Bad("Name: a service name cannot be renamed; change DnsName, or create another");
-        // An older node that joins later must not block other changes to the existing names.
+        // Only new features are checked, so that an older node that joins later does not block other changes.
         if (!ServiceNameNeeds.Of(stored.Spec).HasFlag(ServiceNameNeeds.Of(spec)))
             RequireSupport(state, spec);
         return ServiceNameRules.AreSame(Comparable(stored.Spec), Comparable(spec))

@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>
 /// The leader's backup loop. It advances each run (one backup or restore) through its phases, and starts a worker for
-/// each phase that calls restic. The runs of a group stop their tasks together, so they share one downtime.
+/// each phase that calls restic. The runs of a group stop their tasks together, so that they share one downtime.
 /// </summary>
 internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 {
@@ -52,8 +52,10 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         }
         var changes = BackupPlanner.Decide(context.Store.Current, Now, _workers.ContainsKey);
         var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
-        if (await SuperviseAsync(ct) || hasAdvanced)
+        var hasUnfinishedRuns = await SuperviseAsync(ct);
+        if (hasAdvanced || hasUnfinishedRuns)
             return new(hasAdvanced ? TimeSpan.Zero : ActiveInterval);
+        // Sleep for long only if the schedules were checked in this round.
         return new(isScheduleDue ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
     }
 
@@ -76,7 +78,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
                 worker.Lifetime.Dispose();
                 _workers.Remove(id);
             }
-            else if (runs.GetValueOrDefault(id) is not { Error.Length: 0 })
+            else if (runs.GetValueOrDefault(id) is not { Error.Length: 0 }) // the run is gone or has an error
                 await worker.Lifetime.CancelAsync();
         foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_workers.ContainsKey(run.Id)))
         {

@@ -16,10 +16,10 @@ internal static class NameLookup
 
     /// <summary>Tries each form of name in order of precedence, and the client's networks in search order.</summary>
     internal static FoundName? Find(DnsOrigin origin, string name) =>
-        WithZoneSuffix(origin, name)
-        ?? FirstFound(origin, network => Unqualified(origin, network, name))
-        ?? FirstFound(origin, network => WithNetwork(origin, network, name))
-        ?? WithOwnNamespace(origin, name)
+        WithZoneSuffix(origin, name) // web.shop.svc.cluster.local
+        ?? FirstFound(origin, network => Unqualified(origin, network, name)) // web, tasks.web
+        ?? FirstFound(origin, network => WithNetwork(origin, network, name)) // web.backend
+        ?? WithOwnNamespace(origin, name) // web.shop
         ?? OfDnsServer(name);
 
     /// <summary>Whether the name is in the cluster's zone, even with a search domain appended by the client.</summary>
@@ -38,7 +38,7 @@ internal static class NameLookup
         return ServiceNameOf(origin, text) ?? TaskNameOf(origin, text);
     }
 
-    /// <summary>A virtual IP, or a host whose subdomain this is, wins over any other host of a headless name.</summary>
+    /// <summary>Prefers a virtual IP, or a task with the name as its subdomain, to a headless name's others.</summary>
     private static string? ServiceNameOf(DnsOrigin origin, string address)
     {
         string? headless = null;
@@ -125,6 +125,7 @@ internal static class NameLookup
         {
             if (OfServiceName(origin, network, name, ns) is { } found)
                 return found;
+            // A service of another namespace is listed as NAME.NAMESPACE under the domain for shared networks.
             var key = network.Namespace == ns ? name : $"{qualified}.{SharedNetworkNames.Domain}";
             if (network.Names.GetValueOrDefault(key) is { IsService: true } service)
                 return new FoundName(service);

@@ -14,9 +14,10 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
     /// <returns>null if the names resolve for the task as for other clients</returns>
     public DnsOwnService? Of(ServiceId? id, NetworkAddress[] own)
     {
-        if (view.Services.GetValueOrDefault(id?.Value ?? "") is not { } service
-            || (!service.IsSingle && (service.PublishesNotReady || _tasks[service.Id].Any(task => task.Serves))))
+        if (view.Services.GetValueOrDefault(id?.Value ?? "") is not { } service)
             return null;
+        if (!service.IsSingle && (service.PublishesNotReady || _tasks[service.Id].Any(task => task.Serves)))
+            return null; // the ordinary records already list replicas
         var peers = _tasks[service.Id].Where(task => task.IsDesired).Take(service.IsSingle ? 0 : MaxPeers)
             .SelectMany(task => task.Addresses);
         var addresses = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);

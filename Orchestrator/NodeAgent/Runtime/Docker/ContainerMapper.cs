@@ -42,9 +42,7 @@ internal static class ContainerMapper
     /// <param name="names">the networks' names in the engine</param>
     /// <returns>the networks that this engine can connect only after the container is created</returns>
     public static Dictionary<string, Engine.EndpointSettings> AddNetworks(
-        Engine.CreateContainerParameters body,
-        ImmutableArray<RuntimeNetwork> networks,
-        ImmutableArray<string> names,
+        Engine.CreateContainerParameters body, ImmutableArray<RuntimeNetwork> networks, ImmutableArray<string> names,
         Version api)
     {
         var first = Endpoint(networks[0]);
@@ -167,10 +165,7 @@ internal static class ContainerMapper
         Options = ["edns0"],
     };
 
-    /// <summary>
-    /// The mounted file bypasses the engine's resolver. <c>z</c> makes it readable under SELinux. A user's own mount at
-    /// that path takes precedence.
-    /// </summary>
+    /// <summary>Bypasses the engine's resolver, unless the user mounts that path. <c>z</c> is for SELinux.</summary>
     private static ImmutableArray<string> Resolver(RuntimeTask task) =>
         task.ResolverFile.Length == 0 || task.Container.Mounts.Any(mount => mount.Target == ResolverPath)
             ? []

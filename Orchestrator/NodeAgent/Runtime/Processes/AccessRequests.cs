@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>The request for an <see cref="AccessHelper"/>, which may be of a newer version than its daemon.</summary>
+/// <summary>Encodes exec and cp requests for an <see cref="AccessHelper"/>, which may be a newer version.</summary>
 internal static class AccessRequests
 {
     internal static byte[] Write(ExecStreamRequest request)

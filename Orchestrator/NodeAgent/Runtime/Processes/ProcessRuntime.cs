@@ -183,8 +183,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var directory = _observer.At(container.ContainerId);
         return new ProcessLogReader(directory, HasEnded, _time).ReadAsync(options, ct);
 
-        bool HasEnded() =>
-            _observer.Plan(container.ContainerId) is not { } plan || _observer.Observe(plan).State == ContainerState.Exited;
+        bool HasEnded() => _observer.Plan(container.ContainerId) is not { } plan
+            || _observer.Observe(plan).State == ContainerState.Exited;
     }
 
     public Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)

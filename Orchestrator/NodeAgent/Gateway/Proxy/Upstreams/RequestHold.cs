@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>A held request: it waits for a ready task, and counts toward limits until its response begins.</summary>
+/// <summary>A request that waits for a ready task. It counts toward the limits until its response begins.</summary>
 internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequests held, TimeSpan timeout, long bytes)
 {
     /// <summary>The body is not read, so Kestrel buffers at most an HTTP/2 stream's window; less for HTTP/1.</summary>
