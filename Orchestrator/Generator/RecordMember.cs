@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis;
 
 namespace Orchestrator.Generator;
 
-/// <summary>A property with a key, and the statements that write and read it.</summary>
+/// <summary>A property with a MessagePack <c>[Key]</c>, and the generated statements that write and read it.</summary>
 internal sealed class RecordMember(IPropertySymbol property, int slot)
 {
     /// <summary>Every gap below the highest key costs a byte in every record.</summary>
@@ -11,7 +11,7 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
     private readonly string _type = TypeForm.NameOf(property.Type);
     private readonly string? _formatter = TypeForm.FormatterOf(property.Type);
 
-    /// <summary>The index in the record's array.</summary>
+    /// <summary>The value of its key, which is its index in the record's serialized array.</summary>
     public int Slot => slot;
 
     /// <summary>The keyed properties of a record, its own and the inherited ones, by slot.</summary>

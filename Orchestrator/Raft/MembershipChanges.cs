@@ -2,13 +2,9 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// Changes the Raft membership, one member at a time. Leader only. Each call completes when the change is committed
-/// and applied locally.
-/// </summary>
+/// <summary>The leader's single-member changes. Each call completes once committed and applied locally.</summary>
 public sealed class MembershipChanges(RaftNode node)
 {
-    /// <summary>Adds a member that receives the log but does not vote.</summary>
     /// <exception cref="MembershipException">the change failed, or its outcome is unknown</exception>
     public Task AddLearnerAsync(Member member, CancellationToken ct) =>
         node.ChangeAsync(core =>

@@ -20,7 +20,6 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
     public static ContextStore? Find(CliContext context) =>
         ConfigPath(context, "contexts") is { } path ? new(context.OpenFolder(path), context.Clock) : null;
 
-    /// <summary>The path of a folder in the user's configuration.</summary>
     /// <returns>null for a user without a home directory, and in the web UI</returns>
     public static string? ConfigPath(CliContext context, string name)
     {

@@ -4,7 +4,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Kubernetes;
 
-/// <summary>Splits files into objects.</summary>
 public static partial class ManifestReader
 {
     /// <summary>Whether the file holds Kubernetes objects rather than a Compose file. It need not be valid.</summary>

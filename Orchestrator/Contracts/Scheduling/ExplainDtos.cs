@@ -327,7 +327,6 @@ public sealed record LoadScoreDto
     public bool Estimated { get; set; }
 }
 
-/// <summary>What one task of a service usually uses.</summary>
 public sealed record UsualTaskUsageDto
 {
     public double Cpus { get; set; }

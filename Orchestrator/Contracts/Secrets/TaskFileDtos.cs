@@ -56,14 +56,11 @@ public interface INamedFile
 
     FileTargetDto? File { get; set; }
 
-    /// <summary>
-    /// False pins the service to this version. Null in responses if it is not pinned, and in requests from clients
-    /// that do not know the field.
-    /// </summary>
+    /// <summary>False pins the service to this version. Null in responses if it is not pinned, and in requests from
+    /// clients that do not know the field.</summary>
     bool? Follow { get; set; }
 }
 
-/// <summary>A secret that the tasks of a service get.</summary>
 public sealed record SecretReferenceDto : INamedFile
 {
     public FileTargetDto? File { get; set; }
@@ -88,7 +85,6 @@ public sealed record SecretReferenceDto : INamedFile
     }
 }
 
-/// <summary>A config that the tasks of a service get.</summary>
 public sealed record ConfigReferenceDto : INamedFile
 {
     public FileTargetDto? File { get; set; }

@@ -10,7 +10,6 @@ public sealed record RevisionDto
 
     public DateTimeOffset CreatedAt { get; set; }
 
-    /// <summary>Whether this is the service's current revision.</summary>
     [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 

@@ -14,7 +14,8 @@ public sealed record HostNeed(string Kind, string Setting)
     public Permission Permission => new(Verb.Use, Kind);
 }
 
-/// <summary>Lists a spec's host access, as Pod Security admission does. Unknown drivers and options count.</summary>
+/// <summary>Lists the permissions for host access that a spec requires, as Pod Security admission does. An unknown
+/// driver or option is assumed to give such access.</summary>
 public static class HostNeeds
 {
     public const string Mount = "host-mount";
@@ -42,7 +43,7 @@ public static class HostNeeds
     private static readonly string[] NamespacedSysctls =
         ["net.", "fs.mqueue.", "kernel.shm", "kernel.msg", "kernel.sem", "kernel.domainname"];
 
-    /// <summary>Docker's plain API, and swarmnet's listeners with their default or documented ports.</summary>
+    /// <summary>Docker's plain API, and swarmnet's listeners, including metrics (9323) and webhooks (9324).</summary>
     private static readonly uint[] DaemonPorts =
         [2375, Defaults.ApiPort, Defaults.ClusterPort, Defaults.WebUiPort, 9323, 9324];
 
@@ -145,7 +146,7 @@ public static class HostNeeds
             yield return new(Namespace, $"the log option {option}");
     }
 
-    /// <summary>A node that joins later may offer an unknown kind as devices.</summary>
+    /// <summary>A generic resource that no node offers counts too: a later node may offer it as devices.</summary>
     private static IEnumerable<HostNeed> OfReservations(NodeResources? reserved, StateSnapshot state)
     {
         foreach (var requested in (reserved?.Generic ?? []).Where(resource => resource.Count != 0))

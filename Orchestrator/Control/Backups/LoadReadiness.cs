@@ -13,10 +13,8 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     /// <summary>For pulling the image and initializing the database.</summary>
     public static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>
-    /// The wait after the task is ready. A node reports that only once the task listens, so the delays are for images
-    /// without ports, and for nodes of version 0.4 and earlier. See <see cref="Assignment.MustListen"/>.
-    /// </summary>
+    /// <summary>The wait after the task is ready. Ready normally means listening (<see cref="Assignment.MustListen"/>),
+    /// so the delays are for images without ports, and for nodes of version 0.4 and earlier.</summary>
     private static readonly TimeSpan DelayWithCheck = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan DelayWithoutCheck = TimeSpan.FromSeconds(30);
@@ -26,7 +24,8 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     {
         if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
-            var hasCheck = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles; // existing files need no initialization
+            // Restored files need no initialization, so they get the short delay too.
+            var hasCheck = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles;
             if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
                 return null;
             return $"task {state.NameOf(ready)} " + (hasCheck
@@ -40,19 +39,19 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     }
 
     /// <returns>why the restore fails; null if it may continue to wait</returns>
-    public string? Failure()
+    public string? Failure() => RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
+        ?? CrashLoopError() ?? StartError();
+
+    /// <summary>The task may mount further volumes (siblings) that are being restored, and needs all of them.</summary>
+    private string? StartError()
     {
-        if (RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)
-            return problem;
-        if (CrashLoopError() is { } crash)
-            return crash;
         var siblings = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
         var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
             other.IsRestore && other.Namespace == run.Namespace && siblings.Contains(other.Volume)).ToList();
         if (restores.Find(other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt)
             is { } failed)
             return $"the restore of volume {failed.Volume}, which the same task mounts, failed";
-        // The task needs all its volumes, so the timeout starts only when the last restore has reached this phase.
+        // The timeout starts only when the last of these restores has reached this phase.
         if (restores.Exists(other => !other.IsFinished && other.Phase != BackupPhase.Starting))
             return null;
         return now - restores.Append(run).Max(other => other.PhaseStartedAt) > StartTimeout

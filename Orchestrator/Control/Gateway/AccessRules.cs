@@ -2,7 +2,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Merges the authentication and client allow-lists of two specs, per host and path (scope). Pure.</summary>
+/// <summary>
+/// Merges the authentication and client allow-lists of two specs. An option's label applies to the whole service, and
+/// an item (<see cref="ScopedOption"/>) overrides it for one scope: a host, a path prefix, or both. Pure.
+/// </summary>
 internal static class AccessRules
 {
     private static readonly ServiceOption[] Rules =
@@ -33,32 +36,39 @@ internal static class AccessRules
         return spec;
     }
 
+    /// <returns>the same instance if no value changes</returns>
     private static ServiceSpec MergeOption(
         ServiceSpec spec, ServiceSpec earlier, ServiceOption option, bool prefersEarlier)
     {
-        var scoped = RouteOptions.Scoped.Of(spec);
-        var items = scoped.Concat(RouteOptions.Scoped.Of(earlier)).Where(item => item.Option == option).ToList();
-        // The value for each host and path, widest first. The first (any host, any path) becomes the plain label.
-        var desired = (
-            from path in items.Select(item => item.Path).Prepend("").Distinct().OrderBy(path => path.Length)
-            from host in items.Select(item => item.Host).Prepend("").Distinct()
-            let old = TextAt(earlier, host, path)
-            let current = TextAt(spec, host, path)
-            select (Host: host, Path: path, Text: prefersEarlier ? old ?? current : current ?? old)).ToList();
-        if (desired.TrueForAll(scope => scope.Text == TextAt(spec, scope.Host, scope.Path)))
-            return spec;
+        var (preferred, fallback) = prefersEarlier ? (earlier, spec) : (spec, earlier);
+        var desired = ScopesOf(option, RouteOptions.Scoped.Of(spec).Concat(RouteOptions.Scoped.Of(earlier)))
+            .Select(scope => scope with { Text = TextAt(preferred, scope) ?? TextAt(fallback, scope) }).ToList();
+        return desired.TrueForAll(item => item.Text == TextAt(spec, item)) ? spec : WithValues(spec, option, desired);
+    }
+
+    /// <summary>Each combination of the option's hosts and paths, widest first. The first one covers all.</summary>
+    private static IEnumerable<ScopedOption> ScopesOf(ServiceOption option, IEnumerable<ScopedOption> allItems)
+    {
+        var items = allItems.Where(item => item.Option == option).ToList();
+        return from path in items.Select(item => item.Path).Prepend("").Distinct().OrderBy(path => path.Length)
+               from host in items.Select(item => item.Host).Prepend("").Distinct()
+               select new ScopedOption(host, path, option, Text: null);
+    }
+
+    /// <summary>The first value becomes the label. A scope needs an item only if it would inherit another.</summary>
+    private static ServiceSpec WithValues(ServiceSpec spec, ServiceOption option, List<ScopedOption> values)
+    {
         var labels = spec.Labels.Remove(option.Label);
         var merged = ScopedOptions.WithItems(
-            spec with { Labels = desired[0].Text is { } text ? labels.Add(option.Label, text) : labels },
-            scoped.Where(item => item.Option != option));
-        // A narrower scope needs an item only if it would inherit another value.
-        foreach (var (host, path, value) in desired.Skip(1))
-            if (value != TextAt(merged, host, path))
-                merged = ScopedOptions.WithItems(
-                    merged, RouteOptions.Scoped.Of(merged).Add(new(host, path, option, value?.Replace('\n', ','))));
+            spec with { Labels = values[0].Text is { } text ? labels.Add(option.Label, text) : labels },
+            RouteOptions.Scoped.Of(spec).Where(item => item.Option != option));
+        foreach (var item in values.Skip(1))
+            if (item.Text != TextAt(merged, item))
+                merged = ScopedOptions.WithItems( // an item is stored as one line
+                    merged, RouteOptions.Scoped.Of(merged).Add(item with { Text = item.Text?.Replace('\n', ',') }));
         return merged;
-
-        string? TextAt(ServiceSpec source, string host, string path) =>
-            ScopedOptions.LabelsAt(source, host, path).GetValueOrDefault(option.Label);
     }
+
+    private static string? TextAt(ServiceSpec spec, ScopedOption scope) =>
+        ScopedOptions.LabelsAt(spec, scope.Host, scope.Path).GetValueOrDefault(scope.Option.Label);
 }

@@ -14,31 +14,25 @@ internal static class PeerOutages
     /// <summary>The timeout, counted from a peer's last progress towards recovery, or from a drain's start.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
-    /// <summary>Waits only for a peer that has worked before, and that can recover before the task stops.</summary>
+    /// <summary>Waits only for a peer that has worked (<see cref="HasWorked"/>), and that can recover first.</summary>
     /// <param name="task">the task that is to stop; it belongs to another service of the same database</param>
     /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
     public static bool MustWaitFor(
         StateSnapshot state, Service peer, ServiceTask task, Func<ServiceTask, bool> serves, DateTimeOffset now)
     {
         var tasks = state.TasksOf(peer.Id).Values.ToArray();
-        var desired = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete);
-        var isUpdating = IsReplacingTasks(state, peer);
+        var desired = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete); // not being shut down
         // A ready peer delays the stop only while its new version is monitored: it may have no health check.
         if (Array.Find(desired, t => serves(t)) is { } ready)
-            return isUpdating && ready.Revision == peer.TemplateRevision;
+            return IsReplacingTasks(state, peer) && ready.Revision == peer.TemplateRevision;
         var worked = Array.FindAll(tasks, HasWorked);
-        if (worked.Length == 0 || Array.Exists(desired, t => CannotRecover(state, t, tasks)))
-            return false; // the peer never worked, or will not be restarted, or is in a crash loop
-        if (isUpdating && StartGate.ReasonToWait(state, peer) is not null)
-            return false; // the peer may be waiting for the service that is to stop
-        var drainStart = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
-        if (drainStart is not null && worked.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId)
-            return false; // the peer is on the same drained node, so it returns only after the drain
+        var canRecover = worked.Length > 0 && !Array.Exists(desired, t => CannotRecover(state, t, tasks));
+        if (!canRecover || MayDeadlock(state, peer, worked, task))
+            return false;
         if (Array.Exists(desired, t => t.Suspension is not null))
             return true; // the backup, restore or move that suspended the task limits this wait
-        var updateDeadline = ServiceOptions.UpdateDeadline.Of(peer.Spec);
-        var timeout = isUpdating && updateDeadline > MaxWait ? updateDeadline : MaxWait;
-        return now < LastProgressOf(state, worked, desired) + timeout || now < drainStart + MaxWait;
+        var isDrainRecent = NodeFitness.IsDrained(state, task) && now < (task.Eviction?.At ?? now) + MaxWait;
+        return now < LastProgressOf(state, worked, desired) + TimeoutOf(state, peer) || isDrainRecent;
     }
 
     /// <summary>An update that broke a peer would probably break this one too, and so the quorum.</summary>
@@ -55,6 +49,17 @@ internal static class PeerOutages
         && slot.Where(HasWorked).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
         && !DatabasePeers.OthersOf(state, service).IsEmpty;
 
+    /// <summary>The peer may await the task's service (depends_on), or the end of the drain of their node.</summary>
+    private static bool MayDeadlock(StateSnapshot state, Service peer, ServiceTask[] worked, ServiceTask task) =>
+        (IsReplacingTasks(state, peer) && StartGate.ReasonToWait(state, peer) is not null)
+        || (NodeFitness.IsDrained(state, task) && worked.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId);
+
+    private static TimeSpan TimeoutOf(StateSnapshot state, Service peer)
+    {
+        var updateDeadline = ServiceOptions.UpdateDeadline.Of(peer.Spec);
+        return IsReplacingTasks(state, peer) && updateDeadline > MaxWait ? updateDeadline : MaxWait;
+    }
+
     private static bool IsReplacingTasks(StateSnapshot state, Service peer) =>
         peer.UpdateStatus is { IsInProgress: true, From: { } from } && from != peer.TemplateRevision
         && !UpdateGate.IsBlocked(state, peer);
@@ -63,9 +68,10 @@ internal static class PeerOutages
     private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] worked, ServiceTask[] desired)
     {
         var lastWorked = worked.Max(task => LastChangeOf(state, task));
-        return desired
-            .Where(task => task.Status.State.HoldsResources() && !(task.Restart?.Attempts.LastOrDefault() > lastWorked))
-            .Select(task => LastChangeOf(state, task)).Append(lastWorked).Max();
+        var progressing = desired.Where(task => task.Status.State.HoldsResources() && !IsRetry(task));
+        return progressing.Select(task => LastChangeOf(state, task)).Append(lastWorked).Max();
+
+        bool IsRetry(ServiceTask task) => task.Restart?.Attempts.LastOrDefault() > lastWorked;
     }
 
     /// <summary>A running replacement proves nothing: without a health check, it serves between its crashes.</summary>
@@ -76,16 +82,19 @@ internal static class PeerOutages
         peer.UpdateStatus is { State: UpdateState.Paused, HasFailed: true } || Revisions.WasRolledBack(peer);
 
     /// <summary>The task was ready, and did not crash soon afterwards.</summary>
-    private static bool HasWorked(ServiceTask task) => task.RunningSince is { } since
-        && (task.Status.State is not (TaskState.Failed or TaskState.Complete) || !TaskEnds.CountsAsFailure(task)
-            || task.Meta.UpdatedAt - since >= Defaults.StableRun);
+    private static bool HasWorked(ServiceTask task) =>
+        task.RunningSince is { } since && (!HasCrashed(task) || task.Meta.UpdatedAt - since >= Defaults.StableRun);
 
-    /// <summary>Failure counts outlast a recovery, so they matter only if the latest run has crashed.</summary>
+    private static bool HasCrashed(ServiceTask task) =>
+        task.Status.State is TaskState.Failed or TaskState.Complete && TaskEnds.CountsAsFailure(task);
+
+    /// <summary>The task will not be restarted, or is in a crash loop.</summary>
     private static bool CannotRecover(StateSnapshot state, ServiceTask desired, ServiceTask[] tasks)
     {
         if (Restarts.IsFinal(state, desired)
             || desired.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
+        // Failure counts outlast a recovery, so they matter only if the latest run has crashed.
         var latest = tasks.Where(t => HasWorked(t) || TaskEnds.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
         return desired.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !HasWorked(latest);
     }

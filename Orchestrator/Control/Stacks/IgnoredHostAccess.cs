@@ -5,20 +5,18 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// Versions 0.1 and 0.2 ignored <c>privileged</c>, <c>devices</c> and <c>pid</c> in a Compose file. Their services keep
-/// running without these until a node allows them. Pure.
-/// </summary>
+/// <summary>Versions 0.1 and 0.2 ignored Compose's <c>privileged</c>, <c>devices</c> and <c>pid</c>. Their services
+/// keep running without these until a node allows them. Pure.</summary>
 public static class IgnoredHostAccess
 {
     /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
     public static DateTimeOffset? Until(StateSnapshot state)
     {
-        if (state.Format >= Formats.DataSafety) // version 0.4 and later store the time
+        if (state.Format >= Formats.DataSafety) // the state format of version 0.4, which began to store the time
             return state.Cluster?.HostAccessIgnoredUntil;
-        // Before that, all services count if the format is that of 0.1 or 0.2, or if 0.3 left this label in an upgrade.
+        // Otherwise all services count if they may be from 0.1 or 0.2. Version 0.3 set this label when it upgraded.
         var isUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
-        return state.Format < Formats.Teams || isUpgraded
+        return !SupportsHostAccess(state) || isUpgraded
             ? state.Unscoped.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
             : null;
     }
@@ -29,8 +27,10 @@ public static class IgnoredHostAccess
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)
             return AgentAbilities.None;
-        var isAllowed = state.Format >= Formats.Teams && state.Nodes.Values.Any(node =>
+        var isAllowed = SupportsHostAccess(state) && state.Nodes.Values.Any(node =>
             node.Description.Abilities.HasFlag(requested) && PlacementFit.Allows(node, service.Spec));
         return isAllowed ? AgentAbilities.None : requested & ~HostAccessSetting.RequiredBy(service.Spec.Labels);
     }
+
+    private static bool SupportsHostAccess(StateSnapshot state) => state.Format >= Formats.Teams; // added in 0.3
 }

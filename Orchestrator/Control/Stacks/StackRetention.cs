@@ -74,14 +74,14 @@ public static class StackRetention
         {
             var history = new StackRevisions(state, stack);
             // Not while a client is still deploying (IsOpen), or if these changes retain a file for a rollback.
-            if (history.Newest is { IsOpen: false } && !changes.Any(change => change.Value is PrunedFile)
-                && new StackObjects(state, stack).All.All(value => keys.Contains(value.Key)))
+            if (history.Newest is not { IsOpen: false } || changes.Any(change => change.Value is PrunedFile))
+                continue;
+            if (new StackObjects(state, stack).All.All(value => keys.Contains(value.Key)))
                 changes = changes.AddRange(Delete(state, stack, history.All).Where(row => keys.Add(row.Key)).ToList());
         }
         return changes;
     }
 
-    /// <summary>Deletes the history of all stacks in the namespace.</summary>
     public static Change[] DeleteAll(StateSnapshot state) =>
     [
         .. state.All(StoredKinds.StackRevisions).Values.Select(Change.Delete),

@@ -60,18 +60,17 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public static bool HaveSameObjects(StackRevision recorded, StackRevision current)
     {
         var files = recorded.Files.ToDictionary(file => file.Id);
-        return recorded.Services.Length == current.Services.Length
-            && recorded.Services.Zip(current.Services)
-                .All(pair => StackObjects.AreSame(pair.First.Spec, pair.Second.Spec))
-            && recorded.ServiceNames.Length == current.ServiceNames.Length
-            && recorded.ServiceNames.Zip(current.ServiceNames).All(pair => Canonical.Same(pair.First, pair.Second))
-            && recorded.BackupPolicies.Length == current.BackupPolicies.Length
-            && recorded.BackupPolicies.Zip(current.BackupPolicies).All(pair => Canonical.Same(pair.First, pair.Second))
+        return AreSame(recorded.Services, current.Services, (a, b) => StackObjects.AreSame(a.Spec, b.Spec))
+            && AreSame(recorded.ServiceNames, current.ServiceNames, (a, b) => Canonical.Same(a, b))
+            && AreSame(recorded.BackupPolicies, current.BackupPolicies, (a, b) => Canonical.Same(a, b))
             && current.Files.All(file => files.TryGetValue(file.Id, out var old) && Canonical.Same(old, file));
+
+        static bool AreSame<T>(ImmutableArray<T> left, ImmutableArray<T> right, Func<T, T, bool> equals) =>
+            left.Length == right.Length && left.Zip(right).All(pair => equals(pair.First, pair.Second));
     }
 
-    public bool HasFailed(StackRevision revision) => revision.HasFailed
-        || (revision.Deployment is null && revision.Number == Newest?.Number && Untracked.HasFailedUpdate(revision));
+    public bool HasFailed(StackRevision revision) =>
+        revision.HasFailed || (IsOutcomeInferred(revision) && Untracked.HasFailedUpdate(revision));
 
     /// <summary>Fills the revision with the stack's current objects, except those that its deployment prunes.</summary>
     public StackRevision Record(StackRevision revision)
@@ -91,12 +90,12 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(next),
             IsExternal = true,
         });
-        var wasInterrupted = Open is { RollbackTo: null };
+        var wasInterrupted = Open is { RollbackTo: null }; // a deployment that its client never finished
         next.Add(wasInterrupted || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
         return next;
 
-        bool IsFailedOrStuck(StackRevision rev) => HasFailed(rev)
-            || (rev.Deployment is null && rev.Number == Newest!.Number && Untracked.HasStuckUpdate(rev, now));
+        bool IsFailedOrStuck(StackRevision rev) =>
+            HasFailed(rev) || (IsOutcomeInferred(rev) && Untracked.HasStuckUpdate(rev, now));
 
         static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
     }
@@ -130,7 +129,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
             && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
-        StackRevision Tracked(StackRevision revision) => state.Format < Formats.Version05
+        StackRevision Tracked(StackRevision revision) => state.Format < Formats.Version05 // 0.4 has no such record
             ? revision
             : DeploymentLifecycle.WithDeployment(
                 revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
@@ -139,16 +138,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>The changes that replace the stored history with these revisions, minus the expired ones.</summary>
     public IEnumerable<Change> Store(List<StackRevision> next)
     {
-        // Possible rollback targets are kept, no matter how many deployments fail.
-        ulong?[] needed =
-        [
-            next.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
-            next.SkipLast(1).LastOrDefault(IsKnownGood)?.Number,
-            next.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
-        ];
-        var expired = next.Where(rev => !rev.IsOpen).SkipLast(MaxKept)
-            .Where(rev => !needed.Contains(rev.Number) && (rev.IsExternal || rev.Deployment is not { IsActive: true }));
-        var kept = next.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
+        var kept = WithoutExpired(next);
         List<Change> changes = [];
         foreach (var revision in kept)
             if (All.FirstOrDefault(rev => rev.Number == revision.Number) is not { } stored)
@@ -158,6 +148,23 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return changes.Concat(StackRetention.Delete(
             state, stack, [.. All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number)]));
     }
+
+    /// <summary>Possible rollback targets and running deployments are kept, however many deployments fail.</summary>
+    private List<StackRevision> WithoutExpired(List<StackRevision> revisions)
+    {
+        ulong?[] targets =
+        [
+            revisions.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
+            revisions.SkipLast(1).LastOrDefault(IsKnownGood)?.Number,
+            revisions.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
+        ];
+        var expired = revisions.Where(rev => !rev.IsOpen).SkipLast(MaxKept)
+            .Where(rev => !targets.Contains(rev.Number) && rev is not { IsExternal: false, Deployment.IsActive: true });
+        return revisions.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
+    }
+
+    /// <summary>The services' current state tells only the outcome of the newest revision.</summary>
+    private bool IsOutcomeInferred(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
 
     /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
     private bool IsKnownGood(StackRevision revision)
@@ -171,9 +178,11 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     /// <summary>Services that run to completion do not count: a rollback keeps those of a failed revision.</summary>
     private bool IsLeftOver(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
-        && All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(spec.Name) == true)
-            is { HasSucceeded: false } failed
+        && LastDeploymentOf(spec.Name, before) is { HasSucceeded: false } failed
         && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));
+
+    private StackRevision? LastDeploymentOf(string service, ulong before) =>
+        All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(service) == true);
 
     /// <summary>Compares with the stack, ignoring pending prunes, automatic rollbacks and expired jobs.</summary>
     private bool Differs(StackRevision? recorded)

@@ -2,7 +2,7 @@ using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>The events of problems. Every version must derive the same events from a log entry.</summary>
+/// <summary>Events for problems (alerts). Every version must derive the same events from a Raft log entry.</summary>
 public static class ProblemEvents
 {
     public const string Type = "problem";

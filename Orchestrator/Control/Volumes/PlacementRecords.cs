@@ -18,19 +18,18 @@ public static class PlacementRecords
     private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
 
     /// <param name="tasks">the tasks with their new statuses</param>
-    public static IEnumerable<Change> AfterStatuses(StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
+    public static IEnumerable<Change> AfterStatuses(
+        StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {
         SortedDictionary<string, PlacementRecord>? rows = null;
         foreach (var task in tasks)
         {
-            // The row also holds the pin: the one node that has the service's relative bind mounts.
+            // The row also holds the pin: an affinity to the one node that has the service's relative bind mounts.
             if (!state.Placements.IsEmpty && HostPathPins.StoredFor(state, state.SpecOf(task)) is not null)
                 HostPathPins.UpdateFrom(state, task, rows ??= new(StringComparer.Ordinal));
-            if (task.PinnedNode is not null || task.Slot is < 1 or > MaxSlots || !VolumeMounts.HasRun(task))
+            if (!MayHaveLeftData(state, task))
                 continue;
             var spec = state.SpecOf(task);
-            if (!spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData))
-                continue;
             rows ??= new(StringComparer.Ordinal);
             var name = HostPathPins.KeyOf(spec);
             rows[name] = WithNodeOf(task, rows.GetValueOrDefault(name) ?? RowOf(state, spec, now));
@@ -41,6 +40,11 @@ public static class PlacementRecords
     public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
         state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
+
+    /// <summary>The tasks of a global service (with a PinnedNode) have no slot, and need no record.</summary>
+    private static bool MayHaveLeftData(StateSnapshot state, ServiceTask task) =>
+        task is { PinnedNode: null, Slot: >= 1 and <= MaxSlots } && VolumeMounts.HasRun(task)
+        && state.SpecOf(task).Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData);
 
     /// <summary>Records the task's node. A late report from a replaced task does not overwrite the slot.</summary>
     private static PlacementRecord WithNodeOf(ServiceTask task, PlacementRecord row)
@@ -64,8 +68,7 @@ public static class PlacementRecords
                 excess++;
                 yield return Change.Create(row);
             }
-            else if (!stored.Nodes.SequenceEqual(row.Nodes) || now - stored.Meta.UpdatedAt > RefreshAfter
-                || !(stored.Pin?.IsSameAs(row.Pin) ?? row.Pin is null))
+            else if (!HaveSameContent(stored, row) || now - stored.Meta.UpdatedAt > RefreshAfter)
                 yield return Change.Update(row with { Meta = row.Meta.Touched(now) });
         if (excess <= 0)
             yield break;
@@ -74,4 +77,7 @@ public static class PlacementRecords
             .OrderBy(row => row.Meta.UpdatedAt).Take(excess))
             yield return Change.Delete(row);
     }
+
+    private static bool HaveSameContent(PlacementRecord stored, PlacementRecord row) =>
+        stored.Nodes.SequenceEqual(row.Nodes) && (stored.Pin?.IsSameAs(row.Pin) ?? row.Pin is null);
 }

@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Keeps tasks stopped (<see cref="Suspension"/>) while a backup, restore or move has a hold, or lock, on their volume,
-/// and resumes them afterwards. The stop is a lease: unless renewed, the node resumes the task. The keys are node IDs.
+/// Keeps tasks stopped (<see cref="Suspension"/>) while a backup, restore or move has a lock ("hold") on their volume
+/// ("copy"), then resumes them. The stop is a lease: unless renewed, the node resumes the task. Keys are node IDs.
 /// </summary>
 public sealed class SuspensionController : IController
 {
@@ -64,7 +64,7 @@ public sealed class SuspensionController : IController
     private static ServiceTask? Renewed(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
     {
         var suspension = task.Suspension!;
-        var limit = now - suspension.At + Suspensions.Lease;
+        var limit = now - suspension.At + Suspensions.Lease; // a limit counts from the start of the suspension
         if (limit < suspension.Limit + RenewalInterval)
             return null;
         if (maxDowntime < limit)

@@ -31,10 +31,8 @@ public static class PushedReference
     /// <summary>The canonical name and tag: <c>app:latest</c> for <c>docker.io/library/app</c>.</summary>
     public static string TagOf(ImageName name) => ImageName.NamesOf(name.Text)[1];
 
-    /// <summary>
-    /// The name under which an engine lists an image. A loaded image has no registry digest, and its ID depends on the
-    /// engine's image store, so each pushed version gets a tag of its own.
-    /// </summary>
+    /// <summary>The engine's name for an image. Each pushed version gets its own tag: a loaded image has no registry
+    /// digest, and its ID depends on the engine's image store.</summary>
     public static string InEngine(string image)
     {
         if (TryParse(image, out var pushed))

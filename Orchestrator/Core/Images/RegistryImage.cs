@@ -12,9 +12,6 @@ public sealed record RegistryImage(string MediaType, string Digest, long Size)
 /// <summary>A platform in OCI terms: <c>amd64</c>, <c>linux</c>, <c>v7</c>.</summary>
 public readonly record struct ImagePlatform(string Architecture, string Os, string Variant)
 {
-    /// <summary>
-    /// The architecture that nodes must have. As in Docker, null (any) for 32-bit ARM, because its variants differ and
-    /// 64-bit hosts can run it.
-    /// </summary>
+    /// <summary>As in Docker, null (any) for 32-bit ARM: its variants differ, and 64-bit hosts can run it.</summary>
     public string? NodeArchitecture => Architecture == "arm" ? null : Architecture;
 }

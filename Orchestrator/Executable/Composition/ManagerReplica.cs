@@ -91,7 +91,6 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public PeerReceiver Receiver { get; }
 
-    /// <summary>Adds other managers to the Raft group.</summary>
     public GroupAdmission Admission { get; }
 
     /// <summary>This member was permanently removed from the group, so its log may be deleted.</summary>

@@ -44,10 +44,8 @@ internal sealed partial class GroupJoiner(
             throw new GroupException(GroupFailure.Removed, "this manager was removed while it was joining");
     }
 
-    /// <summary>
-    /// Runs while this host is a manager. Repeats the join request whenever the member is not in the group at its
-    /// current address, or has no leader. A member that was removed while offline learns that from the response.
-    /// </summary>
+    /// <summary>Repeats the join request whenever this member is not listed at its current address, or has no leader.
+    /// A member that was removed while offline learns that from the response.</summary>
     /// <returns>true: removed permanently, so its directory may be deleted; false: the Raft node has stopped</returns>
     public async Task<bool> RunUntilRemovedAsync(CancellationToken ct)
     {
@@ -64,14 +62,14 @@ internal sealed partial class GroupJoiner(
                 return true;
             }
             failures = IsJoined(node.Status) ? 0 : failures + 1;
-            if (failures == 0)
-                continue;
-            var backoff = Retry.Delay(failures, _random.Next());
-            var result = await WaitAsync(status => IsDone(status) || HasOtherLeader(status, leader), backoff, ct);
-            if (result == WaitResult.NodeStopped)
+            if (failures > 0 && await BackOffAsync(failures, leader, ct) == WaitResult.NodeStopped)
                 return false;
         }
     }
+
+    /// <summary>Ends early if a retry is no longer needed, or can go to a new leader.</summary>
+    private Task<WaitResult> BackOffAsync(int failures, Member? leader, CancellationToken ct) => WaitAsync(
+        status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct);
 
     /// <summary>Whether a member that has the right address but no leader gets one within an election.</summary>
     private async Task<bool> FindsLeaderAsync(CancellationToken ct) =>

@@ -9,12 +9,11 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Engines;
 
-/// <summary>Polls the runtime's description, and flags the node while the engine is down or hung.</summary>
+/// <summary>Keeps the node's description current, and flags the node while the runtime is down or hung.</summary>
 internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage storage, EngineEvents events)
 {
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The polling interval while the runtime is unavailable.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A disk that is short of space may fill up or recover soon.</summary>
@@ -151,6 +150,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         }
     }
 
+    /// <summary>Adds the agent's options, and its abilities: the feature flags that managers check.</summary>
     private static NodeDescription WithHost(NodeDescription reported, AgentContext agent) => reported with
     {
         Hostname = agent.Options.Hostname,

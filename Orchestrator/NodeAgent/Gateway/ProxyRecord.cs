@@ -11,7 +11,6 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <param name="Error">empty unless the proxy needs the user's attention</param>
 internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan AttemptedAt, int Failures, string Error)
 {
-    /// <summary>This many consecutive failures count as a crash loop.</summary>
     private const int LoopFailures = 3;
 
     /// <summary>One page, so that a write is atomic.</summary>

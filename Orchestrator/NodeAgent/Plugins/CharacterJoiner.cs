@@ -3,10 +3,8 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>
-/// Container runtimes split long log lines at a byte count, but a log plugin gets each piece as text. This moves the
-/// first bytes of a split UTF-8 character to the next piece of its stream. Pure.
-/// </summary>
+/// <summary>Runtimes split long log lines at a byte count, but a log plugin gets each piece as text. This moves the
+/// start of a split UTF-8 character to its stream's next piece. Pure.</summary>
 internal sealed class CharacterJoiner
 {
     /// <summary>A shorter piece ends its line or the log.</summary>

@@ -1,9 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>
-/// Derives health from consecutive check results, by Docker's rules: failures in the start period do not count, and
-/// one success ends the period. Immutable.
-/// </summary>
+/// <summary>Docker's health rules: failures in the start period do not count; a success ends it. Immutable.</summary>
 public sealed record HealthTracker(HealthCheck Rules, DateTimeOffset StartedAt)
 {
     private const int DefaultRetries = 3;

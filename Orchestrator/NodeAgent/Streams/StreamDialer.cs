@@ -3,10 +3,8 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Streams;
 
-/// <summary>
-/// Connects streams to managers. Concurrent streams never share a connection: one with a stalled reader would use up
-/// the connection's flow control window. One idle connection is kept, which saves polling a TLS handshake each time.
-/// </summary>
+/// <summary>Connects streams to managers. Concurrent streams never share a connection: a stalled one would use up its
+/// flow control window. One idle connection is kept, which saves pollers a TLS handshake.</summary>
 internal sealed class StreamDialer(ClusterConnector connector, TimeProvider time) : IDisposable
 {
     private const string Protocol = "swarmnet-stream";

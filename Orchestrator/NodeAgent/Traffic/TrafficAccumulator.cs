@@ -95,7 +95,10 @@ internal sealed class TrafficAccumulator(bool firstIsBaseline)
                 && increase.Buckets.Sum() == 0;
             if (!isIdle && _intervals is [.., { Value: var interval }])
                 interval[key] = increase.Plus(interval.GetValueOrDefault(key));
-            if (names.Of(row) is { } series && (!isIdle || (!_series.ContainsKey(series) && names.Exists(series))))
+            if (names.Of(row) is not { } series)
+                continue;
+            // An idle row creates a missing series, but does not delay the expiry of an existing one.
+            if (!isIdle || (!_series.ContainsKey(series) && names.Exists(series)))
                 _series[series] = new(increase.Plus(_series.GetValueOrDefault(series)?.Value), now);
         }
     }

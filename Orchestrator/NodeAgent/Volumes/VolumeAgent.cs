@@ -106,7 +106,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
             };
         try
         {
-            // With the requested generation, replaced data would count as already removed, and stay on the disk.
+            // The highest generation (data version) also removes replaced data, which would otherwise be skipped.
             await runtime.RemoveVolumeAsync(request.Volume with { Generation = long.MaxValue }, ct);
             LogRemoved(request.Volume.EngineName);
             return new VolumeRemovalResult { Removal = request.Id };

@@ -24,7 +24,6 @@ internal static class ServiceUpdateCalls
         return response.Id;
     }
 
-    /// <summary>A dry run of an update.</summary>
     public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(service.Spec, ct);

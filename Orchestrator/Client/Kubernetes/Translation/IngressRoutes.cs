@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Turns the Ingresses of a namespace into domains of their backends.</summary>
+/// <summary>Turns the Ingresses of a namespace into the domain options (host and path routes) of workloads.</summary>
 internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services, KeyFiles files)
 {
     private const string AnyHost = DomainName.Any;
@@ -29,7 +29,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     private static HashSet<Workload> SecureBackends(IngressRoute[] routes)
     {
         var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
-        var (secure, hosts) = (new HashSet<Workload>(), new HashSet<string> { AnyHost });
+        var (secure, hosts) = (new HashSet<Workload>(), new HashSet<string> { AnyHost }); // "*" spreads nothing
         var pending = new Stack<IngressRoute>(routes.Where(route => route.HasTls));
         while (pending.TryPop(out var route))
             if (secure.Add(route.Backend))
@@ -74,41 +74,44 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var spec = ingress.Spec;
         var options = IngressAnnotations.Translate(ingress.Annotations, spec["ingressClassName"], files);
         var tls = spec["tls"].Items.Select(item => (Hosts: item["hosts"].Texts, Secrets: Certificate(item))).ToArray();
-        // The domain * has no certificate, so the hosts that should have one get routes of their own.
+        var source = new ParsedIngress(ingress, options, tls);
+        // A rule without a host serves "*", which has no certificate, so it also serves the TLS hosts without a rule.
         string[] ruleHosts = [.. spec["rules"].Items.Select(rule => rule["host"].Text).OfType<string>()];
         string[] otherHosts = [.. tls.SelectMany(item => item.Hosts).Except(ruleHosts), AnyHost];
         if (tls.Length > 0 && ruleHosts.Length == 0 && otherHosts.Length == 1)
             spec["tls"].Error("a certificate needs a host name: add hosts");
         foreach (var rule in spec["rules"].Items)
-        {
-            foreach (var path in rule["http"]["paths"].Items)
-            {
-                var (prefix, isStripped) = ReadPath(path, ingress.Annotations[IngressAnnotations.RewriteTarget]);
-                foreach (var host in rule["host"].Text is { } named ? [named] : otherHosts)
-                    AddRoute(host, prefix, isStripped, path, path["backend"]);
-            }
-        }
+            AddPaths(source, rule, rule["host"].Text is { } named ? [named] : otherHosts);
         if (spec["defaultBackend"] is { Exists: true } fallback)
-            foreach (var host in ruleHosts.Concat(otherHosts))
-                if (!_routes.ContainsKey(host))
-                    AddRoute(host, "", false, fallback, fallback);
+            foreach (var host in ruleHosts.Concat(otherHosts).Where(host => !_routes.ContainsKey(host)))
+                AddRoute(source, host, prefix: "", isStripped: false, fallback, fallback);
+    }
 
-        void AddRoute(string host, string prefix, bool isStripped, Field field, Field backend)
+    private void AddPaths(ParsedIngress source, Field rule, string[] hosts)
+    {
+        foreach (var path in rule["http"]["paths"].Items)
         {
-            if (!IsLiteralRoute(host, prefix, ingress))
-                field.Error($"\"{Excerpt.Of(host + prefix)}\" is not a host with a plain path prefix: regular "
-                    + "expressions are not supported");
-            else if (Resolve(backend["service"]) is { } target)
+            var (prefix, isStripped) = ReadPath(path, source.Ingress.Annotations[IngressAnnotations.RewriteTarget]);
+            foreach (var host in hosts)
+                AddRoute(source, host, prefix, isStripped, path, path["backend"]);
+        }
+    }
+
+    private void AddRoute(ParsedIngress source, string host, string prefix, bool isStripped, Field field, Field backend)
+    {
+        if (!IsLiteralRoute(host, prefix, source.Ingress))
+            field.Error($"\"{Excerpt.Of(host + prefix)}\" is not a host with a plain path prefix: regular "
+                + "expressions are not supported");
+        else if (Resolve(backend["service"]) is { } target)
+        {
+            var secure = source.Tls.Where(item => host != AnyHost && Covers(item.Hosts, host)).ToArray();
+            Register(new IngressRoute(host + prefix, target.Workload, target.Port, field, source.Options)
             {
-                var secure = tls.Where(item => host != AnyHost && Covers(item.Hosts, host)).ToArray();
-                Register(new IngressRoute(host + prefix, target.Workload, target.Port, field, options)
-                {
-                    AuthUrl = ingress.Annotations[IngressAnnotations.AuthUrl],
-                    StripsPrefix = isStripped,
-                    HasTls = secure.Length > 0,
-                    Certificate = [.. secure.SelectMany(item => item.Secrets)],
-                });
-            }
+                AuthUrl = source.Ingress.Annotations[IngressAnnotations.AuthUrl],
+                StripsPrefix = isStripped,
+                HasTls = secure.Length > 0,
+                Certificate = [.. secure.SelectMany(item => item.Secrets)],
+            });
         }
     }
 
@@ -174,4 +177,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
             set.ReportUnresolved(name, $"this port of Service {name.Text} leads to no workload");
         return null;
     }
+
+    private sealed record ParsedIngress(
+        KubernetesObject Ingress, OptionSet Options, (string[] Hosts, string[] Secrets)[] Tls);
 }

@@ -53,9 +53,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     {
         if (!move.IsBeforeSwitch)
             return AfterSwitch();
-        var isDrainWithdrawn = move.Drain.Length > 0 && state.Node(move.Source) is { } source
-            && Draining.MoveRequestOf(source) is null;
-        if (move.IsCancelRequested || isDrainWithdrawn)
+        if (move.IsCancelRequested || IsDrainWithdrawn())
             return End(VolumeMovePhase.Cancelled, "");
         // Permanent failures are checked before the interruptions, which are retried.
         if (LostCopyError() is { } lost)
@@ -68,6 +66,9 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return Interrupt(Suspensions.ResumedError);
         return transfer is null ? OpenTransfer() : Advance(transfer);
     }
+
+    private bool IsDrainWithdrawn() =>
+        move.Drain.Length > 0 && state.Node(move.Source) is { } source && Draining.MoveRequestOf(source) is null;
 
     private MoveDecision AfterSwitch()
     {
@@ -90,12 +91,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return now - status.ActiveAt > (status.IsFinal ? FinalStallLimit : LiveStallLimit)
                 ? Interrupt("the transfer has stalled")
                 : ReportProgress(status);
-        // Committing this update proves that the attempt is still current, after its receiver has replaced all others.
         if (!status.IsStarted)
-            return new([Update(WithPhase(VolumeMovePhase.Copying) with
-            {
-                Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
-            })], TransferCommand.Start);
+            return BeginAttempt(status);
         return move.Phase switch
         {
             VolumeMovePhase.Copying when IsWorthAnotherPass(status) => new([], TransferCommand.Pass),
@@ -104,6 +101,12 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             _ => StopTasks(status), // Copying with no further pass, or Waiting
         };
     }
+
+    /// <summary>The commit proves that this attempt is still current after its receiver replaced all others.</summary>
+    private MoveDecision BeginAttempt(TransferStatus status) => new([Update(WithPhase(VolumeMovePhase.Copying) with
+    {
+        Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
+    })], TransferCommand.Start);
 
     /// <summary>After two passes, continues only while the changed data is large and shrinking.</summary>
     private static bool IsWorthAnotherPass(TransferStatus last) => last.Passes < 2
@@ -203,17 +206,22 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision AwaitStart()
     {
         var copies = move.Volumes.Select(name => _draft.ActiveOn(name, move.Target!.Value)).OfType<Volume>().ToArray();
-        // Jobs (Run > 0) are not awaited. A bound copy serves all tasks; any other serves only its slots (replicas).
         var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values)
-            .Where(task => task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task))
-            .FirstOrDefault(task => VolumeMounts.Of(state, task).Any(mount => copies.Any(copy =>
-                copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))))));
+            .FirstOrDefault(task => IsYetToStart(task) && copies.Any(copy => Mounts(task, copy)));
         if (late is null)
             return new([Update(WithPhase(VolumeMovePhase.Completed))]);
         return TimeInPhase < StartLimit
             ? MoveDecision.Nothing
             : new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
     }
+
+    private static bool IsYetToStart(ServiceTask task) => // Run: 0 excludes jobs
+        task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task);
+
+    /// <summary>A bound copy serves every task that mounts its name; any other only the replicas it lists.</summary>
+    private bool Mounts(ServiceTask task, Volume copy) =>
+        VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
+        && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)));
 
     /// <summary>The tasks run on the source again, and the next attempt keeps the data that has arrived.</summary>
     private MoveDecision Interrupt(string reason)
@@ -222,8 +230,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         if (move.Attempts >= MaxAttempts || move.Stops >= MaxStops || (isPreparing && TimeInPhase > ReconnectLimit))
             return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
         if (isPreparing && transfer is null && move.Message == reason)
-            return MoveDecision.Nothing;
-        if (Sources.Any(copy => copy.Hold!.StopsTasks))
+            return MoveDecision.Nothing; // already recorded
+        if (Sources.Any(copy => copy.Hold!.StopsTasks)) // keep the lock, but let the tasks resume
             VolumeHolds.Hold(_draft, Sources, MoveRecords.HoldOf(move));
         var next = isPreparing ? move with { Message = reason } : WithPhase(VolumeMovePhase.Preparing, reason);
         return new([Update(next), .. _draft.Changes], TransferCommand.Close);
@@ -243,14 +251,13 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
                 VolumeHolds.Release(_draft, copy);
         if (keepsTargets)
             message += $"{(message.Length > 0 ? "; " : "")}the incomplete copy on node {move.TargetName} was kept";
-        var ended = WithPhase(phase, message) with
-        {
-            IsTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact
-                && (transfer?.FailedNode == move.Target
-                    || state.Node(move.Target!.Value) is not { IsSchedulable: true }),
-        };
+        var isTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact && HasTargetFailed();
+        var ended = WithPhase(phase, message) with { IsTargetFault = isTargetFault };
         return new([Update(ended), .. _draft.Changes], TransferCommand.Close);
     }
+
+    private bool HasTargetFailed() =>
+        transfer?.FailedNode == move.Target || state.Node(move.Target!.Value) is not { IsSchedulable: true };
 
     private bool IsSourceIntact()
     {

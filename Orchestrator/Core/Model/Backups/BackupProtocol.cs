@@ -51,16 +51,12 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>Ids of the snapshots to prune. Needs <see cref="AgentAbilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
-    /// <summary>
-    /// Guards against backing up wiped data: the backup fails with <see cref="ResticResult.IsEmptied"/> if all files
-    /// of the volume were created after this time. Null for no check.
-    /// </summary>
+    /// <summary>If all the volume's files were created after this time, its data counts as wiped, and the backup fails
+    /// with <see cref="ResticResult.IsEmptied"/>. Null for no check.</summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
-    /// <summary>
-    /// A smaller database dump counts as wiped, which the leader checks. A volume's files count as wiped (see
-    /// <see cref="HadDataAt"/>) only if their total size is smaller. 0 for no size check.
-    /// </summary>
+    /// <summary>A smaller database dump counts as wiped, which the leader checks. For files, <see cref="HadDataAt"/>
+    /// applies only below this total size. 0 for no size check.</summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 
     /// <summary>The volume whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>

@@ -12,10 +12,8 @@ public sealed record DnsDomain
     /// <summary>The code of one of lego's DNS providers.</summary>
     [Key(1)] public required string Provider { get; init; }
 
-    /// <summary>
-    /// The secret version with lego's environment variables. They control a process on managers, so only an
-    /// administrator's request changes this ID.
-    /// </summary>
+    /// <summary>The secret version with lego's environment. It controls a process on managers, so only an
+    /// administrator's request changes this ID.</summary>
     [Key(2)] public required FileId Secret { get; init; }
 
     /// <summary>Stored names, or <see cref="Namespaces.All"/>. No other namespace gets an ACME certificate.</summary>

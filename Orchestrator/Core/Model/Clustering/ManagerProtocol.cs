@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// A manager's request for logs to the leader, which holds all agent sessions. A response that does not end with
-/// <see cref="LogEnd"/> was interrupted.
-/// </summary>
+/// <summary>A manager's request for logs to the leader, which holds all agent sessions. A complete response ends with
+/// <see cref="LogEnd"/>.</summary>
 [MessagePackObject]
 public sealed record TaskLogsRequest
 {

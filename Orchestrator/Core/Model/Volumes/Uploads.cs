@@ -20,7 +20,7 @@ public static class Uploads
 
     public static bool HasUploads(this TaskTemplate template) => template.AnyContainer(HasUploads);
 
-    /// <returns>null if the files are mounted read-only</returns>
+    /// <returns>the named volume at the upload's path; null if the files are mounted read-only</returns>
     public static Mount? VolumeFor(this ContainerSpec container, FileReference upload) =>
         container.Mounts.FirstOrDefault(mount =>
             mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch()

@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>Converts between the model's enums and their API strings.</summary>
 internal static class ApiEnums
 {
     public static NodeRole Role(string? value) => value switch

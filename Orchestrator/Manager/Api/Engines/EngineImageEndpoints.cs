@@ -8,10 +8,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>
-/// Docker's routes for images. Builds and loads use this host's engine, pulls and removals use all engines, and the
-/// others use the engine with the newest image of that name.
-/// </summary>
+/// <summary>Docker's image routes. Builds and loads use this host's engine, pulls and removals all engines, and the
+/// others the engine with the newest image of that name.</summary>
 internal sealed class EngineImageEndpoints(ApiContext context)
 {
     private const string Kind = "engine-image";
@@ -74,19 +72,21 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         var (found, _) = await view.FilterByNode(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
         var images = found.SelectMany(list => list.Value.Items().Select(image => new EngineImage(list.Engine, image)))
-            .GroupBy(copy => copy.Image.Text("Id"))
-            .Select(copies =>
-            {
-                var image = copies.First().Image;
-                foreach (var field in NameFields)
-                {
-                    string[] names = [.. copies.SelectMany(copy => copy.Image.Texts(field)).Distinct()];
-                    image[field] = (names.Length > 1 ? names.Where(name => name[0] != '<') : names).ToJson();
-                }
-                image["Nodes"] = NodesOf(copies.Select(copy => copy.Engine));
-                return image;
-            });
+            .GroupBy(copy => copy.Image.Text("Id")).Select(Merge);
         await JsonTree.RespondAsync(http, images.OrderByDescending(image => image.Number("Created")).ToJson());
+    }
+
+    /// <summary>One list entry for an image on several nodes. Real names replace the placeholder "none".</summary>
+    private static JsonNode Merge(IEnumerable<EngineImage> copies)
+    {
+        var image = copies.First().Image;
+        foreach (var field in NameFields)
+        {
+            string[] names = [.. copies.SelectMany(copy => copy.Image.Texts(field)).Distinct()];
+            image[field] = (names.Length > 1 ? names.Where(name => name[0] != '<') : names).ToJson();
+        }
+        image["Nodes"] = NodesOf(copies.Select(copy => copy.Engine));
+        return image;
     }
 
     private async Task ReadAsync(HttpContext http)
@@ -135,12 +135,15 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         foreach (var (engine, image) in copies)
             await new EngineGuard(context, engine).RequireUnusedImageAsync(name, image, http.RequestAborted);
         if (copies is [var only])
-        {
             await only.Engine.ForwardAsync(http);
-            return;
-        }
+        else
+            await RemoveOnAllAsync(http, copies.Select(copy => copy.Engine));
+    }
+
+    private static async Task RemoveOnAllAsync(HttpContext http, IEnumerable<NodeEngine> engines)
+    {
         var (removed, errors) = (new List<JsonNode>(), new List<string>());
-        foreach (var (engine, _) in copies)
+        foreach (var engine in engines)
             try
             {
                 removed.AddRange((await engine.CallAsync(

@@ -5,10 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Leader.Autoscaling;
 
-/// <summary>
-/// The leader's loop that repeats the queries that the autoscaler reads, so that a slow server never delays a decision.
-/// It sleeps while there are none.
-/// </summary>
+/// <summary>The leader's loop that polls the autoscaler's queries, so that a slow server delays no decision.</summary>
 internal sealed class PrometheusPoller(StateStore store, TimeProvider time)
 {
     private const int MaxParallel = 16;

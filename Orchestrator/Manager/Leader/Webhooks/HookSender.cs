@@ -9,10 +9,8 @@ using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>
-/// Sends events to webhook URLs, without redirects or a proxy. Against SSRF, local and link-local addresses need
-/// <c>--allow-local</c>. The IP address is checked at connect time, which prevents DNS rebinding.
-/// </summary>
+/// <summary>Sends events to webhook URLs, without redirects or a proxy. Against SSRF, local and link-local addresses
+/// need <c>--allow-local</c>; they are checked at connect time, against DNS rebinding.</summary>
 /// <param name="managers">addresses of all managers: any of them may send next</param>
 internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProvider time) : IDisposable
 {

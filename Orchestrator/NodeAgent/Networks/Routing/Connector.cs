@@ -91,7 +91,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     /// <summary>Disconnects the task's process from all its networks, if it has any.</summary>
     public Task LeaveAsync(TaskId task, CancellationToken ct) => DeleteLinksAsync(VethPair.OuterName(task), ct);
 
-    /// <summary>Reconciles the sets: an engine crash or a process exit deletes interfaces without notice.</summary>
+    /// <summary>Reconciles the nftables sets: an engine crash or a process exit deletes interfaces silently.</summary>
     public async Task RepairAsync(CancellationToken ct)
     {
         Task repair;

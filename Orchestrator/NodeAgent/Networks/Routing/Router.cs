@@ -36,7 +36,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
         """;
 
-    /// <summary><c>tcp_migrate_req</c> moves pending connections from an exiting network helper to the next.</summary>
+    /// <summary><c>tcp_migrate_req</c> keeps pending connections when the DNS server or proxy is replaced.</summary>
     private const string RouterSettings = """
         net/ipv4/tcp_migrate_req 1
         net/ipv4/ip_forward 1
@@ -153,15 +153,18 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
                 if (own != OverlayAddresses.DnsAddress && own != "127.0.0.1")
                     left[$"addr {own}"] = new KernelEntry("", $"addr del {own}/32 dev lo");
             }
-        var chains = await programs.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
-        using var document = JsonDocument.Parse(chains);
-        return new RouterLeftovers(
-            [
-                .. document.RootElement.GetProperty("nftables").EnumerateArray()
-                    .Where(item => item.TryGetProperty("chain", out var chain) && Text(chain, "table") == "sn"
-                        && Text(chain, "family") == "inet")
-                    .Select(item => Text(item.GetProperty("chain"), "name")),
-            ], left);
+        return new RouterLeftovers(await ListChainsAsync(ct), left);
+    }
+
+    private async Task<ImmutableArray<string>> ListChainsAsync(CancellationToken ct)
+    {
+        var output = await programs.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
+        using var document = JsonDocument.Parse(output);
+        var names = document.RootElement.GetProperty("nftables").EnumerateArray()
+            .Where(item => item.TryGetProperty("chain", out _)).Select(item => item.GetProperty("chain"))
+            .Where(chain => Text(chain, "table") == "sn" && Text(chain, "family") == "inet")
+            .Select(chain => Text(chain, "name"));
+        return [.. names];
     }
 
     /// <returns>whether no other daemon manages the host's networks</returns>
@@ -268,7 +271,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
 /// <param name="Exists">the router exists, with everything that was connected to it</param>
 /// <param name="IsUp">its interface to the host is up</param>
-/// <param name="VxlanAlias">the VXLAN device's <see cref="VxlanSpec"/> as text; empty if incomplete; null if missing</param>
+/// <param name="VxlanAlias">the device's <see cref="VxlanSpec"/> as text; empty if incomplete; null if missing</param>
 internal sealed record RouterObservation(bool Exists, bool IsUp, string? VxlanAlias);
 
 /// <summary>The chains and routes that a previous daemon left in a router.</summary>

@@ -37,7 +37,6 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         return (await programs.RunAsync("", ["wg", "pubkey"], ReadKey(), ct)).Trim();
     }
 
-    /// <summary>Configures the tunnel for the current nodes.</summary>
     /// <param name="local">this node's address for the traffic between nodes</param>
     /// <param name="mtu">the underlay MTU</param>
     internal async Task ApplyAsync(
@@ -64,15 +63,15 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             route replace local default dev {settings.TunnelDevice} table {RoutingTable}
             """, ct);
 
-        // This routing rule still delivers packets after a firewall reload has removed the nftables rules below, which
-        // translate their addresses. systemd-networkd deletes foreign rules unless their protocol is "kernel".
+        // The nftables rules below translate packets' addresses (see TunnelAddresses). If a firewall reload removes
+        // them, this rule still delivers packets. systemd-networkd deletes foreign rules not of protocol "kernel".
         if (!await HasRuleAsync(family, ct))
             await IpAsync(family, $"rule add {Rule} protocol kernel", ct);
         await programs.RunAsync(
             settings.HostNetns, Nft, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
         _legacy = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
 
-        // Loose mode: decrypted packets have the nodes' addresses, which are routed through other devices.
+        // Loose rp_filter: decrypted packets have the nodes' addresses, which are routed through other devices.
         await programs.RunAsync(
             settings.HostNetns, ["sh", "-c", "echo 2 >\"/proc/sys/net/ipv4/conf/$0/rp_filter\"", settings.TunnelDevice],
             "", ct);

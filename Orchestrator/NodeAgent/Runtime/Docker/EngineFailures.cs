@@ -10,10 +10,8 @@ internal static class EngineFailures
 {
     private const int MaxMessageChars = 2000;
 
-    /// <summary>
-    /// Error texts that are not the task's fault: the engine has lost containerd (its socket, or gRPC's status) or is
-    /// shutting down, or the network driver is starting (its socket) or requests a retry.
-    /// </summary>
+    /// <summary>Not the task's fault: the engine has lost containerd (socket, gRPC status) or is shutting down, or the
+    /// network driver is starting (socket) or requests a retry.</summary>
     private static readonly ImmutableArray<string> Transient =
     [
         "containerd.sock", "code = Unavailable", ": unavailable", "transport is closing", "is shutting down",

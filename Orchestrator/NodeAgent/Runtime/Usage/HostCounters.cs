@@ -65,10 +65,8 @@ internal sealed class HostCounters(KernelFiles files)
         (_interfaces, _offset) = (found, new(before.In - after.In, before.Out - after.Out));
     }
 
-    /// <summary>
-    /// Veth pairs, bridges, bonds and tunnels repeat the traffic of a device, and so does a virtual function that is
-    /// attached to another device. A container has no device: there, the interface of its first route counts.
-    /// </summary>
+    /// <summary>Veth pairs, bridges, bonds, tunnels and virtual functions attached to another device repeat a device's
+    /// traffic. A container has no device: there, the interface of its first route counts.</summary>
     private string[] FindInterfaces()
     {
         string[] physical =

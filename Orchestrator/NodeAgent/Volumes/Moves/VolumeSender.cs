@@ -3,16 +3,14 @@ using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>
-/// The source's end of a volume move. Each pass sends what differs from an index of the receiver's files; the final
-/// one runs after the tasks have stopped. It never writes to the volumes. Synchronous.
-/// </summary>
+/// <summary>The source's end of a volume move. Each pass sends what differs from an index of the receiver's files; the
+/// final one runs after the tasks have stopped. It never writes to the volumes. Synchronous.</summary>
 internal sealed class VolumeSender(
     TransferHost host, ImmutableArray<VolumeReference> volumes, TransferChannel channel, CancellationToken ct)
 {
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>Upper estimates for the old and the next index together.</summary>
+    /// <summary>Upper estimates of the disk space for the old and the next index together.</summary>
     private const int IndexBytesPerFile = 300;
 
     private const int DataBytesPerIndexByte = 1000;
@@ -24,10 +22,11 @@ internal sealed class VolumeSender(
         channel.Send(Measure());
         using var first = new BufferedStream(ScratchFile.Create(host.ScratchDirectory), BufferBytes);
         using var second = new BufferedStream(ScratchFile.Create(host.ScratchDirectory), BufferBytes);
-        using (var index = Rewrite(first))
+        using (var index = Rewrite(first)) // the receiver sends the initial index
             foreach (var _ in volumes)
                 new TreeIndex(channel.Reader).CopyAll(index);
         channel.Send(new() { Kind = VolumeFrameKind.Done });
+        // The leader requests each pass. A pass reads one index file and writes the other, and then they swap roles.
         for (var (old, next, isFinal) = (first, second, false); !isFinal; (old, next) = (next, old))
         {
             isFinal = channel.Receive().Kind == VolumeFrameKind.FinalPass;
