@@ -26,10 +26,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// <summary>Nodes with preempted tasks, which may free more than their claimant needs.</summary>
     private readonly SortedSet<int> _vacated = [];
 
-    /// <summary>
-    /// Tries in order: reclaim, preempt lower priorities in the same queue, and hold a node until its jobs end. Each
-    /// step continues with the tasks that the previous one left.
-    /// </summary>
+    /// <summary>Tries in order: reclaim, preempt lower priorities in the same queue, and hold (reserve) a node until
+    /// its jobs end. Each step continues with the tasks that the previous one left.</summary>
     /// <returns>whether capacity was set aside for the last task</returns>
     public bool Resolve(Claimant claimant, BlockedTasks blocked)
     {
@@ -40,12 +38,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
             at++;
         if (at < count && claimant.Who.Priority.MayEvict)
             at += PreemptByPriority(claimant, blocked, at);
-        if (at < count && holds.TryHold(claimant, blocked.Tasks[at]) is { } hold)
-        {
-            run.Nominate(blocked.Tasks[at].Id, hold);
-            ChargeToQueue(claimant, blocked.Indexes[at++],
-                $"holding node {state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
-        }
+        if (at < count && TryHoldNode(claimant, blocked, at))
+            at++;
         if (at < count && QueueReasonOf(claimant) is { } cause)
         {
             var text = $"{cause}: {blocked.Reason}";
@@ -53,6 +47,16 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
                 run.Refuse(index, text);
         }
         return at == count;
+    }
+
+    private bool TryHoldNode(Claimant claimant, BlockedTasks blocked, int at)
+    {
+        if (holds.TryHold(claimant, blocked.Tasks[at]) is not { } hold)
+            return false;
+        run.Nominate(blocked.Tasks[at].Id, hold);
+        ChargeToQueue(claimant, blocked.Indexes[at],
+            $"holding node {state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
+        return true;
     }
 
     /// <summary>Claims the nominated node again. A task that no longer fits there is queued in the next run.</summary>
@@ -76,48 +80,49 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         var task = blocked.Tasks[at];
         if (_claims.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task))
             return false;
-        // The floor is the share that the victims' queues must keep. It is 0 if the task is within its guarantee.
-        if (_planner.FloorFor(claimant) is not { } floor || !run.IsDue(claimant.Since + ReclaimDelay))
+        // The share that the victims' queues must keep. It is 0 if the task is within its own queue's guarantee.
+        if (_planner.FloorFor(claimant) is not { } minShare || !run.IsDue(claimant.Since + ReclaimDelay))
             return false;
+        if (PlanReclaim(claimant, minShare) is not { } plan || (!plan.Victims.IsEmpty && AwaitsPredecessor(task)))
+            return false;
+        // The victim's status must not name another namespace.
+        var entitlement = minShare > 0 ? "fair share" : "guarantee";
+        Claim(claimant, plan, task, $"preempted: another queue reclaimed its {entitlement}");
+        ChargeToQueue(claimant, blocked.Indexes[at],
+            $"queue {claimant.Queue.Name} is reclaiming capacity: waiting for tasks "
+            + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
+        return true;
+    }
+
+    private EvictionPlan? PlanReclaim(Claimant claimant, double minShare)
+    {
         var nodes = claimant.NodesToSearch(run.Table, run.Now, SearchPeriod, out var isPartial);
         if (isPartial)
             nodes.InsertRange(0, _vacated.Select(index => run.Table[index]).Where(claimant.IsFull));
         nodes.RemoveAll(holds.IsHeld); // the victims would also have to make room for the task that holds the node
-        if (_planner.Plan(claimant, nodes, floor) is not { } plan)
-        {
-            if (isPartial)
-                run.WakeAt(run.Now + SearchPeriod);
-            return false;
-        }
-        if (!plan.Victims.IsEmpty && AwaitsPredecessor(task))
-            return false;
-        // The victim's status must not name another namespace.
-        var entitlement = floor > 0 ? "fair share" : "guarantee";
-        Claim(claimant, plan, task, $"preempted: another queue reclaimed its {entitlement}");
-        ChargeToQueue(claimant, blocked.Indexes[at], $"queue {claimant.Queue.Name} is reclaiming capacity: waiting for tasks "
-            + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
-        return true;
+        var plan = _planner.Plan(claimant, nodes, minShare);
+        if (plan is null && isPartial)
+            run.WakeAt(run.Now + SearchPeriod);
+        return plan;
     }
 
     /// <summary>A move that only improves the spread is not worth another queue's task.</summary>
     private bool IsRebalanced(ServiceTask task) => task.Restart is { } restart && state.Task(restart.Replaces)
         is { Eviction.IsRebalancing: true, Desired: <= TaskState.Complete };
 
-    /// <summary>
-    /// The task that it replaces is stopping. The search misses that node while the old task blocks it with a host
-    /// port, a replica limit or an anti-affinity, or if it is not among the nodes that are searched.
-    /// </summary>
+    /// <summary>The replaced task is stopping and not overdue, so its capacity is awaited. The search may miss its
+    /// node: it skips some nodes, and a host port, replica limit or anti-affinity may still block this one.</summary>
     private bool AwaitsPredecessor(ServiceTask task) => task.Restart is { } restart
         && state.Task(restart.Replaces) is { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete } old
         && old.Status.State.HoldsResources() && state.Node(node)?.IsSchedulable == true
-        && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now));
+        && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now)); // the deadline of its stop
 
     /// <returns>the number of tasks that got a claim</returns>
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int from)
     {
         var (at, plannedBefore) = (from, run.Preemptions.Planned.Count);
         foreach (var text in run.Preemptions.Preempt(claimant.Who, blocked.Tasks[from..], blocked.Reason)
-            .TakeWhile(text => text != blocked.Reason))
+            .TakeWhile(text => text != blocked.Reason)) // an unchanged reason means that nothing was claimed
             ChargeToQueue(claimant, blocked.Indexes[at++], text);
         RecordPreemptions(plannedBefore);
         return at - from;
@@ -131,7 +136,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         RecordPreemptions(plannedBefore);
     }
 
-    /// <param name="from">the index of the first new preemption</param>
+    /// <summary>Nominates the new preemptions' tasks, and takes the victims off their queues' usage.</summary>
     private void RecordPreemptions(int from)
     {
         foreach (var preemption in run.Preemptions.Planned.Skip(from))
@@ -157,7 +162,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         var queue = claimant.Queue;
         if (holds.Blocks(claimant))
             return "capacity is held for a larger task that has waited longer";
-        if (claimant.IsReplacement || claimant.Demand.IsEmpty || shares.ActiveWeight == queue.Weight
+        var isOnlyActiveQueue = shares.ActiveWeight == queue.Weight;
+        if (claimant.IsReplacement || claimant.Demand.IsEmpty || isOnlyActiveQueue
             || !claimant.FullNodes(run.Table).Any())
             return null;
         if (queue.FitsGuarantee(claimant.Demand))

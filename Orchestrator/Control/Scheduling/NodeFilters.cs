@@ -23,14 +23,12 @@ internal enum FilterScope
     /// <summary>Also depends on where the tasks of the group are placed.</summary>
     Group,
 
-    /// <summary>The one task that is being placed.</summary>
+    /// <summary>The one replica that is being placed, because each may have its own volumes.</summary>
     Slot,
 }
 
-/// <summary>
-/// One reason why a node cannot take a task, like a filter plugin of kube-scheduler. It tests a node (candidate) for a
-/// group: the pending tasks of one service that have identical requirements.
-/// </summary>
+/// <summary>One reason why a node cannot take a task, like a filter plugin of kube-scheduler. It tests a node
+/// (candidate) for a group: the pending tasks of one service that have identical requirements.</summary>
 /// <param name="Name">identifies the filter in rejection counts</param>
 /// <param name="Passes">pure; false rejects the node</param>
 /// <param name="Explain">the rejection message for a number of nodes</param>
@@ -55,7 +53,7 @@ internal static class NodeFilters
         ClusterFilter("encryption", CanBeEncrypted, WakeEvents.NodeNetworks, NetworkRefusals.Encryption),
         ClusterFilter("addresses", HasAddresses, WakeEvents.TaskEnds, NetworkRefusals.Addresses),
         ClusterFilter("published ports", HasPortsInCluster, WakeEvents.TaskEnds, NetworkRefusals.PublishedPort),
-        // The scheduler only tries the nodes that have the volumes; this filter explains why.
+        // The scheduler only tries nodes that have the task's volumes. This filter supplies the reason for the others.
         Filter("volumes", FilterScope.Slot, HasVolumes, "volume not on",
             WakeEvents.Volumes, (group, candidate) => group.Data.MissingOn(candidate.Node.Id)!.Detail),
         new("ready", FilterScope.Fixed, IsReady, (_, n) => $"{Nodes(n)} not available for new tasks")

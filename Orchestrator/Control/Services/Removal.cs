@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Cleans up a removed service: stops its tasks, then deletes them, its revisions and webhooks.</summary>
 internal static class Removal
 {
-    /// <summary>Tasks wait until those of dependent services have ended, which triggers no reconciliation.</summary>
+    /// <summary>Tasks stop after those of dependent services. Polled: their end triggers no reconciliation.</summary>
     private static readonly TimeSpan DependentsPoll = TimeSpan.FromMilliseconds(250);
 
     public static Decision Decide(TaskPlan plan, ServiceId service)
@@ -16,7 +16,7 @@ internal static class Removal
             plan.WakeAt(plan.Now + DependentsPoll);
         foreach (var task in plan.Tasks.Where(task => !waits || !RemovalOrder.MayKeepRunning(task)))
             plan.TryStop(task, StopCause.Removal, TaskState.Remove);
-        Reaper.Apply(plan, historyLimit: 0);
+        Reaper.Apply(plan, historyLimit: 0); // deletes the tasks that have ended
         var decision = plan.ToDecision();
         if (waits)
             return decision;

@@ -2,10 +2,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// The update of a Kubernetes workload retries a failed pod (task) until the update deadline. Meanwhile no further slot
-/// (replica) is updated. Replacements inherit the first failure through <see cref="RestartRecord.UpdateFailedAt"/>.
-/// </summary>
+/// <summary>A Kubernetes workload's update retries a failed pod (task) until its deadline, and updates no other slot
+/// (replica) meanwhile. Retries inherit the first failure's <see cref="RestartRecord.UpdateFailedAt"/>.</summary>
 /// <param name="startedAt">the start of the update</param>
 /// <param name="monitor">how long a pod must be ready to count as stable, like <c>minReadySeconds</c></param>
 internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset startedAt, TimeSpan monitor)
@@ -24,7 +22,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
         && service.UpdateStatus is { State: UpdateState.Updating, Canary: 0 }
         && service.Spec.Update is null or { FailureAction: null or FailureAction.Pause, MaxFailureRatio: 0 };
 
-    /// <summary>An unstable new pod replaces no old pod if it is a retry, or if no new pod is stable yet.</summary>
+    /// <summary>A retry, or any new pod while none is stable, must be stable before it replaces an old pod.</summary>
     public bool MustStabilize(ServiceTask task) =>
         IsUpdated(task) && (FirstFailure(task) is not null || !HasStablePod) && !IsStable(task);
 

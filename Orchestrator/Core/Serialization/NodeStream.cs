@@ -4,10 +4,8 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Serialization;
 
-/// <summary>
-/// One end of a duplex byte stream between a manager and an agent, with half-close. One reader and one writer may use
-/// it at the same time. A cancelled read or write leaves that direction unusable.
-/// </summary>
+/// <summary>One end of a duplex byte stream between a manager and an agent, with half-close. One reader and one writer
+/// may use it concurrently. A cancelled read or write leaves that direction unusable.</summary>
 /// <remarks>
 /// Data travels in chunks with a big-endian length of four bytes, and an empty chunk ends a direction. A transport that
 /// ends without that chunk is an <see cref="IOException"/>, so truncated data never looks complete. Nothing is buffered

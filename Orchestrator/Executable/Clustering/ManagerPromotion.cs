@@ -19,10 +19,8 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
 
     private readonly string _log = context.Paths.Log;
 
-    /// <summary>
-    /// Opens the existing Raft log or creates one, and listens. The manager then requests to join the group until it is
-    /// a member: <see cref="ManagerReplica.JoinAsync"/> waits for that.
-    /// </summary>
+    /// <summary>Opens or creates the Raft log, and listens. The manager then requests to join the group until it is a
+    /// member: <see cref="ManagerReplica.JoinAsync"/> waits for that.</summary>
     /// <param name="options">this method sets <see cref="ManagerOptions.IfNew"/></param>
     /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>

@@ -3,10 +3,8 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>
-/// Kestrel's buffers. With its own 4 KiB blocks, a relayed gigabyte costs 250,000 system calls on each hop. The number
-/// of large blocks in use is limited, because thousands of sessions may each need several for a few bytes.
-/// </summary>
+/// <summary>Kestrel's buffers. With its own 4 KiB blocks, a relayed gigabyte costs 250,000 system calls per hop. Large
+/// blocks are limited in number, because thousands of sessions may each need several for a few bytes.</summary>
 internal sealed class LargeBlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
     /// <summary>Below the size of the large object heap.</summary>

@@ -9,7 +9,8 @@ using Orchestrator.NodeAgent.Discovery;
 
 namespace Orchestrator.Executable.Discovery;
 
-/// <summary>Owns the discovery source and the loops that use it. No other part of the daemon waits for them.</summary>
+/// <summary>Finds managers through a discovery source, such as a file, to join a cluster or to reconnect to it. Also
+/// registers a manager in that source. No other part of the daemon waits for these loops.</summary>
 internal sealed partial class NodeDiscovery : IAsyncDisposable
 {
     private static readonly Backoff JoinRetry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
@@ -83,21 +84,20 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
                 else if (time.GetElapsedTime(connected) >= SessionGrace)
                     await SearchAsync(current, ct);
             }
-            else if (_context.Options.JoinTokenFile is { } tokenFile)
+            else if (_context.Options.JoinTokenFile is not { } tokenFile)
+                continue; // only a host with a join token file joins automatically
+            else if (_stateFile.IsNewHost)
             {
-                if (_stateFile.IsNewHost)
-                {
-                    reportedLeaving = false; // the node may join and leave again before the next check
-                    LogJoining(tokenFile, _settings.Url);
-                    var join = new UnattendedJoin(_node, tokenFile, _search, time);
-                    await _joining.RunAsync(() => _stateFile.IsNewHost, join.TryAsync, ct);
-                    connected = time.GetTimestamp();
-                }
-                else if (!reportedLeaving && _stateFile.HasLeft)
-                {
-                    reportedLeaving = true;
-                    LogHasLeft(_stateFile.FormerPath);
-                }
+                reportedLeaving = false; // the node may join and leave again before the next check
+                LogJoining(tokenFile, _settings.Url);
+                var join = new UnattendedJoin(_node, tokenFile, _search, time);
+                await _joining.RunAsync(() => _stateFile.IsNewHost, join.TryAsync, ct);
+                connected = time.GetTimestamp();
+            }
+            else if (!reportedLeaving && _stateFile.HasLeft)
+            {
+                reportedLeaving = true;
+                LogHasLeft(_stateFile.FormerPath);
             }
         }
     }

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Finds the nodes whose sessions have something to send after a state change. Pure.</summary>
+/// <summary>Finds the nodes whose agents must be sent an update over their session after a change. Pure.</summary>
 internal static class AffectedNodes
 {
     /// <param name="onNewTask">receives the node of each new task that is not a replacement; such a task does not add
@@ -55,6 +55,7 @@ internal static class AffectedNodes
         before is not null && after is not null
         && (before.CaCertificate != after.CaCertificate || !before.Addresses.SequenceEqual(after.Addresses));
 
+    /// <summary>The settings changed by which agents detect the port that a task listens on.</summary>
     private static bool PortDetectionChanged(StateSnapshot before, StateSnapshot after, ServiceId id) =>
         before.Service(id) is { } old && after.Service(id) is { } now
         && (Differs(old, now, old.TemplateRevision) || Differs(old, now, now.TemplateRevision));

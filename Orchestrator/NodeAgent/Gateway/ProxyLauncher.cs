@@ -3,10 +3,8 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>
-/// Starts, replaces and stops the node's reverse proxy process. Both the daemon and its network helper process do so;
-/// a file lock keeps them from starting two proxies.
-/// </summary>
+/// <summary>Starts, replaces and stops the node's reverse proxy process. Both the daemon and its network helper process
+/// do so; a file lock keeps them from starting two proxies.</summary>
 /// <param name="directory">the proxy's runtime directory</param>
 internal sealed class ProxyLauncher(string directory, TimeProvider time)
 {
@@ -14,8 +12,10 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Exists while a proxy is wanted.</summary>
+    /// <summary>Holds the settings to start a proxy with. Exists while a proxy is wanted.</summary>
     private readonly string _launchFile = Path.Combine(directory, "launch");
+
+    /// <summary>Like a PID file: the proxy's PID (0 if none), a fingerprint of its settings, and failures.</summary>
     private readonly string _recordFile = Path.Combine(directory, "current");
 
     private readonly ReplacedLibraries _replacedLibraries = new(time);

@@ -5,10 +5,8 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>
-/// Syncs project files that a client has uploaded into a volume, but only while it holds nothing except an earlier
-/// upload. Files are never merged with data: a database does not survive a foreign file beside its own.
-/// </summary>
+/// <summary>Syncs project files that a client has uploaded into a volume, but only while it holds nothing except an
+/// earlier upload. Files are never merged with data: a database does not survive a foreign file.</summary>
 /// <param name="directory">the volume's data directory</param>
 /// <param name="entries">ordered so that each follows its folder</param>
 internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntry> entries)
@@ -41,7 +39,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         var outdated = present.ExceptBy(entries.Select(VersionOf), VersionOf).ToList();
         if (!outdated.TrueForAll(entry => entry.Kind == BundleKind.Folder || writer.IsUntouched(entry)))
             return false;
-        var removed = outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse().ToList();
+        var removed = outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse().ToList(); // files before their folder
         if (removed.Exists(entry => Mounted.Contains(entry.Name)))
             return false;
         WriteManifest(writer, Incomplete, present.Concat(entries));
@@ -74,6 +72,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
 
     private static string KeyOf(BundleEntry entry) => $"{(int)entry.Kind}/{entry.Name}";
 
+    /// <summary>Differs if an entry's kind, path, content or mode does.</summary>
     private static string VersionOf(BundleEntry entry) => $"{Fingerprint(entry)}{(int)entry.Mode}";
 
     private string[] ReadManifest()
@@ -88,7 +87,8 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
     private static void WriteManifest(BundleWriter writer, string digest, IEnumerable<BundleEntry> listed)
     {
         var lines = listed.Where(entry => entry.Name.Length > 0).Select(Fingerprint).Distinct().Prepend(digest);
-        writer.Write(new(ManifestName, BundleKind.Regular, ManifestMode, Encoding.UTF8.GetBytes(string.Join('\n', lines))));
+        var content = Encoding.UTF8.GetBytes(string.Join('\n', lines));
+        writer.Write(new(ManifestName, BundleKind.Regular, ManifestMode, content));
     }
 
     /// <returns>the entries of the last upload; null if a task has added, changed or deleted a file</returns>
@@ -100,7 +100,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         using var root = VolumeEntry.OpenRoot(directory);
         foreach (var entry in Walk(root, "", depth: 0))
         {
-            // A task can forge the record, so the record does not bound the work.
+            // A task can forge the manifest, so fixed limits bound the work.
             bytes += entry?.Content.Length ?? 0;
             if (entry is null || ++count > 2 * FileBundle.MaxEntries || bytes > 2 * FileBundle.MaxBytes)
                 return null;

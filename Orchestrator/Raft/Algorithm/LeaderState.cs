@@ -155,10 +155,8 @@ internal sealed class LeaderState
         Commit();
     }
 
-    /// <summary>
-    /// The first entry to keep when compacting up to <paramref name="index"/>. Also keeps the entries needed by a
-    /// member that is receiving a snapshot or catching up, if they are few.
-    /// </summary>
+    /// <summary>The first entry to keep when compacting up to <paramref name="index"/>. Also keeps the entries that a
+    /// member needs while it receives a snapshot or catches up, if they are few.</summary>
     public ulong KeepFrom(ulong index)
     {
         var needed = _replication.Snapshots.KeepFrom(index);
@@ -170,10 +168,8 @@ internal sealed class LeaderState
     public void SendChunk(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership) =>
         _replication.Snapshots.Send(read, bytes, total, membership);
 
-    /// <summary>
-    /// A leader that cannot read its snapshot takes a new one of the applied state. If that is unreadable too, it
-    /// steps down, because another leader may be able to bring the member up to date.
-    /// </summary>
+    /// <summary>Replaces an unreadable snapshot by a new one of the applied state. If that is unreadable too, the
+    /// leader steps down: another one may be able to bring the member up to date.</summary>
     public void OnUnreadable(SnapshotRead read)
     {
         if (_replication.Snapshots.TryRestart(read) || _state.IsSnapshotLost)
@@ -198,10 +194,8 @@ internal sealed class LeaderState
         _uncommittedBytes += RaftLog.CostOf(payload.Length);
     }
 
-    /// <summary>
-    /// Advances the commit index. Only entries of the current term are committed by counting replicas: an older entry
-    /// on a quorum can still be overwritten until an entry of this term is committed after it.
-    /// </summary>
+    /// <summary>Only entries of the current term are committed by counting replicas: an older entry on a quorum can
+    /// still be overwritten until an entry of this term is committed after it.</summary>
     private void Commit()
     {
         var agreed = _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);

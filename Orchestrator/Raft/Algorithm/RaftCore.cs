@@ -2,16 +2,12 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>
-/// One Raft member as a deterministic state machine. Its state changes only in these calls, and it returns the I/O to
-/// perform from <see cref="TakeReady"/>. Called from a single loop only.
-/// </summary>
+/// <summary>One Raft member as a deterministic state machine, called from a single loop. Its state changes only in
+/// these calls, and <see cref="TakeReady"/> returns the I/O to perform.</summary>
 internal sealed class RaftCore
 {
-    /// <summary>
-    /// The most that one message can raise the term, so that a single message cannot exhaust all terms. No real group
-    /// is this far ahead; a member further behind catches up in steps.
-    /// </summary>
+    /// <summary>The most that one message can raise the term, so that it cannot exhaust all terms. No real group is
+    /// this far ahead; a member further behind catches up in steps.</summary>
     private const ulong MaxTermJump = uint.MaxValue;
 
     private readonly RaftState _state;
@@ -70,10 +66,8 @@ internal sealed class RaftCore
     /// <summary>A tick without knowledge of the peers' hosts.</summary>
     public void Tick() => Tick(static _ => false);
 
-    /// <param name="isHostUp">
-    /// whether a peer's kernel acknowledges what this member sends. A silent peer is then only busy, and gets
-    /// <see cref="RaftOptions.GraceTicks"/> more. Like all timing, this does not affect safety.
-    /// </param>
+    /// <param name="isHostUp">whether a peer's kernel still acknowledges packets. A silent peer is then only busy, and
+    /// gets <see cref="RaftOptions.GraceTicks"/> more. This does not affect safety.</param>
     public void Tick(Predicate<MemberId> isHostUp)
     {
         if (_state.LostData is not null)

@@ -3,17 +3,29 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>
-/// Undoes an import: removes the services from swarmnet, starts them in Docker Swarm pinned to the nodes with their
-/// data, then restores their specs. Each Swarm service is first claimed: a label locks out other import commands.
-/// </summary>
+/// <summary>Undoes an import from Docker Swarm ("old"): removes the services from swarmnet, starts them in Swarm pinned
+/// to the nodes with their data, then restores their specs. A claim is a label that locks out other imports.</summary>
 internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbackPlan plan)
 {
     public Task RunAsync(CancellationToken ct) => import.GuardAsync(plan.Units, async () =>
     {
-        // Save the service ids and bind mount nodes in that label first: they are lost with swarmnet's services.
+        // The claim also saves the service ids and bind mount nodes, which are lost with swarmnet's services.
         foreach (var step in plan.Services)
             await import.Old.ClaimAsync(step.Old, step.Record.Store, ct);
+        await RemoveFromSwarmnetAsync(ct);
+        foreach (var step in plan.Services.OrderBy(step => step.IsPerSlot))
+        {
+            import.Log($"Starting Swarm service {step.Old.Name}"
+                + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(old.NodeName))}" : ""));
+            await (step.IsPerSlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
+        }
+        if (plan.Services.Exists(step => step.IsPerSlot))
+            await import.Old.PauseOnlyAsync([], ct); // resumes the nodes that were paused to place slots
+        await RestoreSpecsAsync(ct);
+    });
+
+    private async Task RemoveFromSwarmnetAsync(CancellationToken ct)
+    {
         // A concurrent import may have created a service since the plan was made. The claims now prevent that.
         var services = await import.Run.Api.ListServicesAsync(null, withStatus: false, ct);
         if (plan.Unplanned(services) is { } added)
@@ -30,16 +42,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
             var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
             return plan.NewLeftovers(cluster).Concat(plan.OldLeftovers(tasks, cluster.Engines)).Select(x => x.Text);
         }, ct);
-        foreach (var step in plan.Services.OrderBy(step => step.IsPerSlot))
-        {
-            import.Log($"Starting Swarm service {step.Old.Name}"
-                + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(old.NodeName))}" : ""));
-            await (step.IsPerSlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
-        }
-        if (plan.Services.Exists(step => step.IsPerSlot))
-            await import.Old.PauseOnlyAsync([], ct);
-        await RestoreSpecsAsync(ct);
-    });
+    }
 
     private Task StartAsync(RollbackStep step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
         step.Old,
@@ -51,6 +54,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
     /// the service grows by one replica at a time, while the other nodes with its data are paused.</summary>
     private async Task StartSlotsAsync(RollbackStep step, CancellationToken ct)
     {
+        // An interrupted rollback continues at its replica count, unless it has placed a slot on the wrong node.
         var isResumed = step.Old.Record!.Phase == CutoverPhase.Returning && step.MisplacedSlot(old) is null;
         var current = isResumed ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
         if (current == 0)
@@ -61,32 +65,34 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
                     .Where(task => task.DesiredState is "ready" or "running").Select(task => $"slot {task.Slot}"), ct);
         }
         for (var slot = Math.Max(current, 1); slot <= step.Old.Replicas; slot++)
-        {
-            if (slot == current && IsPlaced(old, slot))
-                continue;
-            await import.Old.RequireClaimsAsync([step.Old], ct);
-            try
-            {
-                var node = step.Record.SlotNodes[slot - 1];
-                await import.Old.PauseOnlyAsync(node.Length == 0 ? [] : [.. step.Nodes.Except([node])], ct);
-                await StartAsync(step, slot, ct);
-                await import.WaitAsync($"slot {slot} of {step.Old.Name} to be placed", async token =>
-                    IsPlaced(await import.Old.ReadTasksAsync(token), slot)
-                        ? []
-                        : [$"see: docker service ps --no-trunc {step.Old.Name}"], ct);
-            }
-            catch (Exception e) when (e is CliException or OperationCanceledException)
-            {
-                // Once the nodes are active, a waiting task could start on the wrong one.
-                await StartAsync(step, slot - 1, CancellationToken.None);
-                await import.Old.PauseOnlyAsync([], CancellationToken.None);
-                throw;
-            }
-        }
-
-        bool IsPlaced(OldSwarm now, int slot) => now.TasksOf(step.Old)
-            .Any(task => task.Slot == slot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" });
+            if (slot != current || !IsPlaced(old, step, slot))
+                await PlaceSlotAsync(step, slot, ct);
     }
+
+    private async Task PlaceSlotAsync(RollbackStep step, int slot, CancellationToken ct)
+    {
+        await import.Old.RequireClaimsAsync([step.Old], ct);
+        try
+        {
+            var node = step.Record.SlotNodes[slot - 1]; // empty if the slot has no data
+            await import.Old.PauseOnlyAsync(node.Length == 0 ? [] : [.. step.Nodes.Except([node])], ct);
+            await StartAsync(step, replicas: slot, ct);
+            await import.WaitAsync($"slot {slot} of {step.Old.Name} to be placed", async token =>
+                IsPlaced(await import.Old.ReadTasksAsync(token), step, slot)
+                    ? []
+                    : [$"see: docker service ps --no-trunc {step.Old.Name}"], ct);
+        }
+        catch (Exception e) when (e is CliException or OperationCanceledException)
+        {
+            // Scale down first: once the nodes are resumed, the waiting task could start on the wrong one.
+            await StartAsync(step, replicas: slot - 1, CancellationToken.None);
+            await import.Old.PauseOnlyAsync([], CancellationToken.None);
+            throw;
+        }
+    }
+
+    private static bool IsPlaced(OldSwarm swarm, RollbackStep step, int slot) => swarm.TasksOf(step.Old)
+        .Any(task => task.Slot == slot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" });
 
     /// <summary>Unpins each service once it runs. Its nodes still meet the constraints, so nothing restarts.</summary>
     private Task RestoreSpecsAsync(CancellationToken ct)

@@ -53,18 +53,25 @@ internal static class GetCommand
         List<KubeRow> shown = names.Count > 0
             ? [.. found.Select(result => result.Row).OfType<KubeRow>()]
             : [.. kinds.SelectMany(kind => rows.Where(row => row.Name.Kind == kind))];
-        if (output == "json" && (names.Count != 1 || shown.Count > 0))
-            run.Out.WriteLine(JsonText.Indented(names.Count == 1 ? shown[0].ToJson() : ToJson(shown)));
-        else if (output == "name")
-            shown.ForEach(row => run.Out.WriteLine(row.Name));
-        else if (shown.Count > 0)
-            WriteTables(run, shown, withKinds: kinds.Count > 1, isWide: output == "wide");
-        else if (names.Count == 0 && !run.IsOn(IgnoreMissing))
+        Print(run, shown, output, names.Count, withKinds: kinds.Count > 1);
+        var isEmptyTable = shown.Count == 0 && output is not ("json" or "name");
+        if (isEmptyTable && names.Count == 0 && !run.IsOn(IgnoreMissing))
             run.Error.WriteLine(current is null ? "No resources found" : $"No resources found in {current} namespace.");
         await run.Out.FlushAsync(ct);
         var missing = run.IsOn(IgnoreMissing) ? [] : found.FindAll(result => result.Row is null);
         missing.ForEach(result => result.Name.NotFound().WriteTo(run.Error));
         return missing.Count > 0 ? ExitCode.NotFound : ExitCode.Ok;
+    }
+
+    /// <summary>As in kubectl, the JSON for a single name is that object, and otherwise a list.</summary>
+    private static void Print(Invocation run, List<KubeRow> rows, string? output, int nameCount, bool withKinds)
+    {
+        if (output == "json" && (nameCount != 1 || rows.Count > 0))
+            run.Out.WriteLine(JsonText.Indented(nameCount == 1 ? rows[0].ToJson() : ToJson(rows)));
+        else if (output == "name")
+            rows.ForEach(row => run.Out.WriteLine(row.Name));
+        else if (rows.Count > 0)
+            WriteTables(run, rows, withKinds, isWide: output == "wide");
     }
 
     /// <param name="current">the namespace; null for all</param>
@@ -84,8 +91,8 @@ internal static class GetCommand
     private static (IReadOnlyList<KubeKind> Kinds, IReadOnlyList<KubeName> Names) Requested(
         IReadOnlyList<string> arguments)
     {
-        var names = arguments is [var only] && !only.Contains('/', StringComparison.Ordinal) ? []
-            : KubeName.Parse(arguments);
+        var hasOnlyKinds = arguments is [var only] && !only.Contains('/', StringComparison.Ordinal);
+        var names = hasOnlyKinds ? [] : KubeName.Parse(arguments);
         var kinds = (names.Count > 0 ? names.Select(name => name.Kind) : arguments[0].Split(',')
             .SelectMany(word => word == All ? KubeKind.Listed : [KubeKind.Parse(word)])).Distinct().ToList();
         if (kinds.Find(kind => !KubeKind.Listed.Contains(kind)) is not { } other)

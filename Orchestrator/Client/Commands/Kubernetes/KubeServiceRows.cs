@@ -4,7 +4,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Rows for Kubernetes Services. A manifest's Service is stored as a "service name". Pure.</summary>
+/// <summary>Rows of <c>get services</c>. A Kubernetes Service is stored as a "service name": a DNS name whose backends
+/// are swarmnet services, or single replicas (slots) of them. Pure.</summary>
 internal static class KubeServiceRows
 {
     public static IEnumerable<KubeRow> Of(IReadOnlyList<ServiceNameDto> names, IReadOnlyList<ServiceDto> services) =>
@@ -16,6 +17,7 @@ internal static class KubeServiceRows
     private static KubeRow OfServiceName(ServiceNameDto name, IReadOnlyList<ServiceDto> services)
     {
         var spec = ServiceNameRules.WithDefaults(name.Spec);
+        // Node ports are the backends' ingress ports. A port that targets a single replica takes precedence.
         var published = (
             from entry in spec.Headless ? [] : spec.Services!
             join service in services on SlotTargets.ServiceOf(entry) equals service.Spec.Name

@@ -6,7 +6,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>Checks all hosts and copies the binary to them, and only then restarts one at a time.</summary>
+/// <summary>Checks all hosts and copies (stages) the binary to them, and only then restarts one at a time.</summary>
 internal sealed class MachineUpgrade(Invocation run, MachineGroup group, MachineRecords records, TimeSpan timeout)
 {
     private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
@@ -14,10 +14,8 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
     /// <summary>How long a restarted node must stay healthy.</summary>
     private static readonly TimeSpan HealthyTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// A stopped daemon's node is still reported as ready for 15 s. If the version is unchanged, only a longer wait
-    /// proves that a worker has reconnected.
-    /// </summary>
+    /// <summary>A stopped daemon's node is still reported as ready for 15 s. If the version is unchanged, only a longer
+    /// wait proves that a worker has reconnected.</summary>
     private static readonly TimeSpan ReconnectTime = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(2);
@@ -81,7 +79,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         foreach (var machine in group.All)
             group.Try(machine, () => Plan(machine, nodes, binaries));
         group.ThrowIfFailed(NothingChanged);
-        var order = group.All.OrderBy(machine => _plans[machine].Rank).ToList();
+        var order = group.All.OrderBy(machine => _plans[machine].Rank).ToList(); // workers first, the leader last
         if (group.IsDryRun)
         {
             foreach (var machine in order)
@@ -91,14 +89,19 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         }
         await group.InParallelAsync(order, machine => StageAsync(machine, ct), ct);
         group.ThrowIfFailed(NothingChanged);
+        await RestartInOrderAsync(order, cluster, ct);
+        if (nodes?.Where(node => _plans.Values.All(plan => plan.Node?.Id != node.Id)).ToList() is [_, ..] others)
+            run.Error.WriteLine($"Not part of this upgrade: {string.Join(", ", others.Select(NameSearch.NameOf))}");
+    }
+
+    private async Task RestartInOrderAsync(List<Machine> order, ApiClient? cluster, CancellationToken ct)
+    {
         foreach (var (at, machine) in order.Index())
         {
             await group.TryAsync(machine, () => ReplaceAsync(machine, cluster, ct));
             group.ThrowIfFailed(at + 1 == order.Count ? null : "The upgrade has stopped before these hosts: "
                 + string.Join(", ", order.Skip(at + 1).Select(next => next.Name)));
         }
-        if (nodes?.Where(node => _plans.Values.All(plan => plan.Node?.Id != node.Id)).ToList() is [_, ..] others)
-            run.Error.WriteLine($"Not part of this upgrade: {string.Join(", ", others.Select(NameSearch.NameOf))}");
     }
 
     private void Plan(Machine machine, IReadOnlyList<NodeDto>? nodes, IReadOnlyList<MachineBinary> binaries)
@@ -109,7 +112,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         if (plan is not { IsManager: true, Installation.Restarts: true })
             return;
         UpgradePlanner.RequireQuorum(machine.Info!.Swarm.Quorum);
-        if (machine.Info.Swarm.Quorum!.Margin < 1)
+        if (machine.Info.Swarm.Quorum!.Margin < 1) // the number of managers that may fail
             machine.Report("warning: with fewer than 3 managers, the cluster accepts no changes during this restart");
     }
 
@@ -157,7 +160,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         }
     }
 
-    /// <summary>Waits until the daemon stays healthy without a restart, which changes its systemd invocation.</summary>
+    /// <summary>Waits until the daemon stays healthy. A new systemd invocation ID reveals a restart.</summary>
     /// <returns>the running version</returns>
     private async Task<string> WaitHealthyAsync(
         Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
@@ -176,6 +179,15 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
                 return "the service is not active";
             var info = await machine.Api.GetInfoAsync(ct);
             version ??= info.ServerVersion;
+            if (await ProblemAsync(info, version) is { } problem)
+                return problem;
+            (healthyInvocation, since) = (invocation, invocation == previous ? since : clock.GetTimestamp());
+            return clock.GetElapsedTime(since) >= minHealthy ? null : "the daemon keeps restarting or disconnecting";
+        }, ct);
+        return version!;
+
+        async Task<string?> ProblemAsync(InfoDto info, string expectedVersion)
+        {
             if (info.Swarm.LocalNodeState == "locked" && unlockKey is not null)
             {
                 machine.Report("unlocking the manager");
@@ -183,11 +195,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
                 return "the manager was locked";
             }
             var node = plan.Node is null ? null : await NodeHealth.FindAsync(cluster!, plan.Node.Id, ct);
-            if (UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, version, info.Swarm, node) is { } problem)
-                return problem;
-            (healthyInvocation, since) = (invocation, invocation == previous ? since : clock.GetTimestamp());
-            return clock.GetElapsedTime(since) >= minHealthy ? null : "the daemon keeps restarting or disconnecting";
-        }, ct);
-        return version!;
+            return UpgradePlanner.ProblemAfterRestart(plan, before.Swarm, expectedVersion, info.Swarm, node);
+        }
     }
 }

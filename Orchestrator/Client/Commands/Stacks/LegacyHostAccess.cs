@@ -7,10 +7,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Versions before 0.3 ignored the Compose keys <c>privileged</c>, <c>devices</c> and <c>pid</c>. Their services stay
-/// without them while no node allows that host access, or running tasks would be replaced by unschedulable ones.
-/// </summary>
+/// <summary>Versions before 0.3 ignored the Compose keys privileged, devices and pid. Their services stay without them
+/// while no node allows that host access, or running tasks would be replaced by unschedulable ones.</summary>
 internal static class LegacyHostAccess
 {
     /// <summary>The Compose key and service label for each kind of host access that a daemon can allow.</summary>

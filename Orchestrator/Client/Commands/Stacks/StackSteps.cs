@@ -6,7 +6,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The diff that deploys a stack (the plan). "Manifests" are Kubernetes files, not Compose files.</summary>
+/// <summary>The changes that turn a deployed stack into the one that its files describe (the plan). "Manifests" are
+/// Kubernetes files, as opposed to Compose files.</summary>
 internal sealed record StackSteps
 {
     /// <summary>The networks to create. Existing networks cannot be changed.</summary>
@@ -126,7 +127,7 @@ internal sealed record StackSteps
             UndeclaredBackups = [],
         };
 
-        // "apply" owns the stack "applied". An older Compose stack of that name must not prune its objects.
+        // "swarmnet apply" puts its objects in the stack "applied". A Compose stack of that name must not prune them.
         bool IsInStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
             && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
@@ -164,23 +165,25 @@ internal sealed record StackSteps
         Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData)
     {
         var known = existing.ToDictionary(file => file.Spec.Name ?? "", StringComparer.Ordinal);
-        return [.. planned.Select(file => Step(file, known.GetValueOrDefault(file.Name), hasSameData))];
+        return [.. planned.Select(file => Step(file, known.GetValueOrDefault(file.Name)))];
+
+        FileStep Step(PlannedFile file, TaskFileDto? before) =>
+            new(file.Name, file.Request, before, KindOf(file.Request, before, hasSameData));
     }
 
-    private static FileStep Step(
-        PlannedFile file, TaskFileDto? before, Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData) => new(
-        file.Name, file.Request, before, (file.Request, before) switch
-        {
-            (null, _) => FileStepKind.None,
-            (_, null) => FileStepKind.Create,
-            ({ } wanted, { } old) when !hasSameData(old, wanted)
-                || old.Spec.Templating?.Name != wanted.Templating?.Name => FileStepKind.Replace,
-            // Another owner's object with the same content keeps its labels, so that it outlives the stack.
-            ({ } wanted, { } old) => IsSame(wanted.Labels, old.Spec.Labels)
-                || StackNames.Of(wanted.Labels) != StackNames.Of(old.Spec.Labels)
-                ? FileStepKind.None
-                : FileStepKind.Label,
-        });
+    private static FileStepKind KindOf(
+        TaskFileSpecDto? wanted, TaskFileDto? before, Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData)
+    {
+        if (wanted is null)
+            return FileStepKind.None;
+        if (before is null)
+            return FileStepKind.Create;
+        if (!hasSameData(before, wanted) || before.Spec.Templating?.Name != wanted.Templating?.Name)
+            return FileStepKind.Replace;
+        // Another owner's object with the same content keeps its labels, so that it outlives the stack.
+        var hasOtherOwner = StackNames.Of(wanted.Labels) != StackNames.Of(before.Spec.Labels);
+        return hasOtherOwner || IsSame(wanted.Labels, before.Spec.Labels) ? FileStepKind.None : FileStepKind.Label;
+    }
 
     public static bool IsSame(
         IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
@@ -197,7 +200,7 @@ internal sealed record StackSteps
         {
             Mode = wanted.Mode switch
             {
-                // The managers keep the count, which may change before this spec arrives.
+                // Autoscaled: no count is sent, so the managers keep theirs, which may change before this spec arrives.
                 { Replicated: not null } when before is not null && AutoscaledService.PolicyOf(wanted) is not null =>
                     new() { Replicated = new() },
                 { Replicated.Replicas: null } when keepsScale => new() { Replicated = new() { Replicas = replicas } },
@@ -206,7 +209,7 @@ internal sealed record StackSteps
             TaskTemplate = wanted.TaskTemplate! with
             {
                 ForceUpdate = before?.Spec.TaskTemplate?.ForceUpdate ?? 0,
-                // An update without a pod would keep the stored one.
+                // An update without pod settings would keep the stored ones, so empty ones clear them.
                 Pod = wanted.TaskTemplate.Pod ?? (before?.Spec.TaskTemplate?.Pod is null ? null : new PodDto()),
             },
         };

@@ -6,6 +6,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Kubernetes.Translation;
 
 /// <summary>The volumes of one pod, as mounts, secrets and configs. An emptyDir becomes a "scratch" volume.</summary>
+/// <remarks>Reading a manifest's <see cref="Field"/> marks it as translated; unread fields cause a warning.</remarks>
 internal sealed class PodVolumes
 {
     private const uint DirectoryMode = 0b111_101_101;
@@ -25,22 +26,13 @@ internal sealed class PodVolumes
             var name = volume["name"];
             if (!ObjectNames.IsValid(name.Text!, MaxNameLength, "-"))
                 name.Error($"use at most {MaxNameLength} lower-case letters, digits and hyphens");
-            if (volume.Entries.Count(entry => entry.Field.Exists) > 2)
+            if (volume.Entries.Count(entry => entry.Field.Exists) > 2) // the name and one type
                 volume.Error("set only one type of volume");
             if (templates.Any(template => template["metadata"]["name"].Text == name.Text))
-            {
                 volume.Skip("has no effect: the claim template of the same name replaces it");
-                continue;
-            }
-            // As in Kubernetes, the Secret of a volume that no container mounts need not exist.
-            if (!mounted.Contains(name.Text!))
-            {
+            else if (!mounted.Contains(name.Text!)) // as in Kubernetes, its Secret then need not exist
                 volume.Skip("has no effect: no container mounts it");
-                continue;
-            }
-            var projected = ProjectedFiles.Of(volume, workload, set, files);
-            var source = new Source(volume, projected is null ? MountOf(volume, claims) : null, projected);
-            if (!_sources.TryAdd(name.Text!, source))
+            else if (!_sources.TryAdd(name.Text!, SourceOf(volume)))
                 name.Error($"another volume is named {Excerpt.Of(name.Text!)}");
         }
         foreach (var template in templates)
@@ -50,6 +42,10 @@ internal sealed class PodVolumes
                 _sources[name] = new Source(template, claims.OfTemplate(template, workload), null);
             else
                 template.Skip("has no effect: no container mounts it");
+
+        Source SourceOf(Field volume) => ProjectedFiles.Of(volume, workload, set, files) is { } projected
+            ? new Source(volume, null, projected)
+            : new Source(volume, MountOf(volume, claims), null);
     }
 
     /// <summary>Returns the container's mounts, or null if it has none, and adds its secrets and configs.</summary>
@@ -81,6 +77,7 @@ internal sealed class PodVolumes
     private static string TargetOf(Field entry) =>
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(entry["mountPath"].Text!, "/"));
 
+    /// <summary>Adds a volume's secrets and configs to <paramref name="files"/>, by path in the container.</summary>
     private static MountDto[] Project(
         IReadOnlyDictionary<string, ProjectedFile> all, Field entry, string target, string subPath,
         SortedDictionary<string, ProjectedFile> files)
@@ -139,6 +136,7 @@ internal sealed class PodVolumes
         var mount = source.Mount! with { Target = TemplateText.Escape(target) };
         mount.ReadOnly |= entry["readOnly"].IsTrue;
         var isScratch = mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver;
+        // Two pods must not write to the same local data, so an update stops the old pod first.
         _workload.NeedsStopFirst |= !mount.ReadOnly && !isScratch && !source.Field["nfs"].Exists;
         var (propagation, recursion) = (entry["mountPropagation"], entry["recursiveReadOnly"]);
         if (mount.BindOptions is not { } bind)

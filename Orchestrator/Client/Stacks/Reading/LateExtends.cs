@@ -1,9 +1,7 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>
-/// Docker Compose resolves <c>extends</c> in each file. Versions up to 0.4 merged the files first, and a stack may
-/// depend on that: a worker that extends <c>web</c> gets the production settings of <c>web</c>.
-/// </summary>
+/// <summary>Docker Compose resolves <c>extends</c> in each file. Versions up to 0.4 merged the files first, and a stack
+/// may depend on that: a worker that extends <c>web</c> gets the production settings of <c>web</c>.</summary>
 internal static class LateExtends
 {
     private const string Key = "extends";
@@ -22,8 +20,9 @@ internal static class LateExtends
             {
                 if ((entry.Value as YamlMap)?.Find(Key) is not { } extends)
                     continue;
-                var isOverride = !ReferenceEquals(definitions[entry.Key].First(), section);
-                if (!isOverride && BasesOf(entry.Key, section).All(name => definitions[name].SequenceEqual([section])))
+                // The order is irrelevant if this is the first definition, and no other file defines one of its bases.
+                var isFirst = ReferenceEquals(definitions[entry.Key].First(), section);
+                if (isFirst && BasesOf(entry.Key, section).All(name => definitions[name].SequenceEqual([section])))
                     continue;
                 late.Add(entry.Key);
                 problems.Warning(extends.Location, $"services.{Excerpt.Of(entry.Key)}.{Key}",

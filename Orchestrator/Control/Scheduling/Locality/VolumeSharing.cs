@@ -14,8 +14,8 @@ internal sealed class VolumeSharing(StateSnapshot state)
         select (Name: name, Service: service)).ToLookup(use => use.Name, use => use.Service, StringComparer.Ordinal);
 
     /// <summary>A service with one replica mounts the volume, so the volume must exist on only one node.</summary>
-    public bool HasSingleReplicaUser(string name) =>
-        _servicesByVolume[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
+    public bool HasSingleReplicaUser(string name) => _servicesByVolume[name]
+        .Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
     public bool HasGlobalUser(string name) => _servicesByVolume[name].Any(service => service.Spec.Mode.IsPerNode);
 
@@ -25,12 +25,13 @@ internal sealed class VolumeSharing(StateSnapshot state)
     {
         var names = new List<string> { name };
         var services = new Dictionary<ServiceId, ServiceSpec>();
-        for (var at = 0; at < names.Count; at++)
+        for (var at = 0; at < names.Count; at++) // a breadth-first search over volumes and their non-global services
             foreach (var service in _servicesByVolume[names[at]])
                 if (!service.Spec.Mode.IsPerNode && services.TryAdd(service.Id, service.Spec))
                     names.AddRange([.. LocalVolumesOf(service).Except(names)]);
         if (services.Count < 2)
             return [];
+        // A bound volume, like a local PersistentVolume, already ties all these services to its node.
         if (names.SelectMany(draft.CopiesOf).FirstOrDefault(copy => copy.IsBound) is { } bound)
             return [bound.NodeId];
         return state.Nodes.Values.Where(node => services.Values.All(spec => PlacementFit.Allows(node, spec)))

@@ -7,12 +7,10 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 /// <param name="Victims">already marked as evicted</param>
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
-/// <summary>
-/// Priority preemption for one scheduling run. Prefers the node with the fewest victims, then with the lowest victim
-/// priority. Stopping tasks count as gone, so the same capacity is not freed twice. A claim reserves freed capacity for
-/// one pending task until the run ends. A candidate is a node, an occupant is a task that holds resources on it, and a
-/// queue is a namespace under fair-share scheduling.
-/// </summary>
+/// <summary>Priority preemption for one scheduling run, as in kube-scheduler. Stopping tasks count as gone, so the same
+/// capacity is not freed twice. A claim reserves freed capacity for one pending task until the run ends.</summary>
+/// <remarks>A candidate is a node, an occupant is a task that holds resources on it, and a queue is a namespace under
+/// fair-share scheduling.</remarks>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
     /// <summary>Limits the claims per run; the next run continues.</summary>
@@ -24,6 +22,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private readonly Dictionary<ServiceId, List<Candidate>> _claimed = [];
     private int _claims;
 
+    /// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API.</summary>
     private AvailabilityGate Gate => field ??= new(state, now);
 
     public IReadOnlyList<Preempted> Planned => _preempted;
@@ -38,12 +37,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     /// <returns>the pending reason for each task</returns>
     public IEnumerable<string> Preempt(Preemptor preemptor, ServiceTask[] tasks, string refused)
     {
-        List<EvictionPlan> plans = _claims >= MaxClaims ? [] :
-        [
-            .. (preemptor.OnlyNode is { } only ? [only] : table.All.ToArray())
-                .Where(candidate => NodeFilters.Fixed.PassAll(preemptor.Group, candidate))
-                .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>(),
-        ];
+        List<EvictionPlan> plans = _claims >= MaxClaims ? [] : [.. PlansFor(preemptor)];
         foreach (var task in tasks)
         {
             if (_claims >= MaxClaims || BestOf(plans, task) is not { } best)
@@ -54,6 +48,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             Apply(preemptor, best, task,
                 $"preempted by {preemptor.Group.Request.Spec.Name}.{task.Slot} (priority {preemptor.Priority.Level})");
             _claims++;
+            // The claim changes this node's plan, and may rule out other nodes for the group's next task.
             plans.RemoveAll(plan => plan == best || !preemptor.Group.MeetsAffinities(plan.Candidate)
                 || !preemptor.Group.MeetsDependencies(plan.Candidate));
             if (PlanFor(preemptor, best.Candidate) is { } next)
@@ -62,6 +57,11 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         }
     }
 
+    private IEnumerable<EvictionPlan> PlansFor(Preemptor preemptor) =>
+        (preemptor.OnlyNode is { } only ? [only] : table.All.ToArray())
+            .Where(candidate => NodeFilters.Fixed.PassAll(preemptor.Group, candidate))
+            .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>();
+
     /// <summary>Protects these services' tasks on the node: a task of at least equal priority needs them.</summary>
     public void Protect(Candidate candidate, IEnumerable<ServiceId> services)
     {
@@ -69,10 +69,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             _protected.Add((candidate, service));
     }
 
-    /// <summary>
-    /// Prefers a node where victims are already stopping for this task, then the cheapest plan within the disruption
-    /// budgets. A budget is exceeded only as a last resort.
-    /// </summary>
+    /// <summary>Prefers a node where victims are already stopping for this task, then the cheapest plan within the
+    /// disruption budgets. A budget is exceeded only as a last resort.</summary>
     private EvictionPlan? BestOf(List<EvictionPlan> plans, ServiceTask task)
     {
         if (plans.Count == 0)
@@ -100,10 +98,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return FitsWith(usage, group, candidate) ? new EvictionPlan(candidate, [], usage) : null;
     }
 
-    /// <summary>
-    /// The node's usage without its stopping tasks. With queues, a preemption entitles its task to the capacity, so the
-    /// plan must not count on capacity that another queue frees for its own restarts and updates.
-    /// </summary>
+    /// <summary>The node's usage without its stopping tasks. With queues, a preemption entitles its task to the
+    /// capacity, so it must not count on capacity that another queue frees for its own restarts and updates.</summary>
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         UsageWithout(candidate, leaving => !preemptor.AreQueuesEnabled
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
@@ -113,13 +109,13 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         .Where(occupant => occupant.StopsSoon(state, now) && counts(occupant))
         .Aggregate(candidate.Usage, (left, occupant) => occupant.SubtractFrom(left));
 
+    /// <summary>The victims on one node, if possible within the disruption budgets; null if none make room.</summary>
     private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)
     {
         if (WithoutVictims(preemptor.Group, candidate) is { } free)
             return free;
-        var occupants = _occupants.Of(candidate.Node);
-        bool Fits(NodeUsage usage) => FitsWith(usage, preemptor.Group, candidate);
-        Occupant[] preemptible = [.. occupants.Where(occupant => MayPreempt(preemptor, occupant, candidate))];
+        Occupant[] preemptible =
+            [.. _occupants.Of(candidate.Node).Where(occupant => MayPreempt(preemptor, occupant, candidate))];
         if (preemptible.Length == 0)
             return null;
         var usageBefore = UsageBeforeVictims(preemptor, candidate);
@@ -127,6 +123,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (plan is not null && ExceedsBudget(plan.Victims))
             return PlanAmong([.. preemptible.Where(occupant => !ExceedsBudget([occupant]))]) ?? plan;
         return plan;
+
+        bool Fits(NodeUsage usage) => FitsWith(usage, preemptor.Group, candidate);
 
         EvictionPlan? PlanAmong(Occupant[] some) => VictimSearch.Find(some, usageBefore, Fits) is { } victims
             ? new EvictionPlan(
@@ -174,6 +172,11 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         // Keeps lower-priority tasks from taking the capacity before this task is placed.
         Claim(preemptor, plan.Candidate, plan.Remaining);
         Protect(plan.Candidate, preemptor.Needed);
+        UpdateDeadline(node);
+    }
+
+    private void UpdateDeadline(Node node)
+    {
         foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.StopsSoon(state, now)))
         {
             var deadline = now - leaving.Overdue(state, now);
@@ -210,7 +213,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     }
 }
 
-/// <summary>A plan to free capacity on one node. The best plan sorts first.</summary>
+/// <summary>A plan to free capacity on one node. The best sorts first: the fewest victims, then the lowest victim
+/// priority, then the youngest victims.</summary>
 /// <param name="Victims">empty if waiting for the stopping tasks is enough</param>
 /// <param name="Remaining">the node's usage after the victims and the stopping tasks are gone</param>
 internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant> Victims, NodeUsage Remaining)

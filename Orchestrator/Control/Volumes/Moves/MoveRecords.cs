@@ -2,7 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>Finds and creates the records of volume moves. A hold is a move's lock on its volumes. Pure.</summary>
+/// <summary>Finds and creates the stored records of volume moves between nodes. A copy is a named volume's data on one
+/// node, and a hold is a move's lock on a copy. Pure.</summary>
 public static class MoveRecords
 {
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;

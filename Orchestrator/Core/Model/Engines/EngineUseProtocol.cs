@@ -32,7 +32,7 @@ public sealed record EngineUse
 
     [Key(2)] public ImmutableArray<ResolvedVolume> Mounts { get; init; } = [];
 
-    /// <summary>Images that no registry has, of services that may have no running task for a long time.</summary>
+    /// <summary>Images that exist in no registry, and whose services may run no task for a long time.</summary>
     [Key(3)] public ImmutableArray<string> IdleImages { get; init; } = [];
 }
 

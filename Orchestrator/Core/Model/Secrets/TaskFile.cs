@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// One version of a secret or config. Its data is immutable, so that tasks and revisions can reference it.
-/// Rotation creates a new version, which takes over the name.
-/// </summary>
+/// <summary>One version of a secret or config. Its data is immutable, so tasks and revisions can reference it.
+/// Rotation creates a new version, which takes over the name.</summary>
 public abstract record TaskFile : IStoreObject, INamespaced
 {
     [Key(0)] public required FileId Id { get; init; }

@@ -11,10 +11,8 @@ public static class VolumeDrivers
     /// <summary>Engines add it to the name of a plugin that was given without a tag.</summary>
     private const string DefaultTag = ":latest";
 
-    /// <summary>
-    /// The data is on the node's own disk. Not so for plugins, network file systems and tmpfs. A volume that binds a
-    /// directory may be either, and is treated like a bind mount.
-    /// </summary>
+    /// <summary>The data is on the node's own disk, unlike with plugins, network file systems and tmpfs. A volume that
+    /// binds a directory may be either, and is treated like a bind mount.</summary>
     public static bool IsLocal(DriverConfig? driver) => driver is null || (NameOf(driver) == Local
         && driver.Options.GetValueOrDefault("type", "") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs"
         && !IsBind(driver));

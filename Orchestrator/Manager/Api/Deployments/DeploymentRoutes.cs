@@ -12,10 +12,8 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>
-/// The routes that a deployment can use, with their real handlers and permissions. If
-/// <see cref="ManagerContext.IsDryRun"/> is set, these handlers must have no effect outside of the store.
-/// </summary>
+/// <summary>The routes that a deployment can use, with their real handlers and permissions. Under
+/// <see cref="ManagerContext.IsDryRun"/>, the handlers must have no effect outside the store.</summary>
 internal sealed class DeploymentRoutes : IEndpointRouteBuilder
 {
     public const string CreateService = "create service";

@@ -6,10 +6,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>
-/// Removes environment variables and file contents from the responses of the read-only socket.
-/// <see cref="AccessRole.ReadOnlySocket"/> has already denied all changes.
-/// </summary>
+/// <summary>Removes environment variables and file contents from the read-only socket's responses.
+/// <see cref="AccessRole.ReadOnlySocket"/> has already denied all changes.</summary>
 internal static class ReadOnlySocket
 {
     /// <summary>Kinds of permissions whose responses are streams without specs. All others are redacted.</summary>

@@ -73,8 +73,8 @@ internal static class NetworkSharing
             + Namespaces.FromStored(network.Namespace));
     }
 
-    private static IEnumerable<string> StoredNames(StateSnapshot state, SwarmNetwork network, IReadOnlyList<string> names) =>
-        names.Count == 0
+    private static IEnumerable<string> StoredNames(
+        StateSnapshot state, SwarmNetwork network, IReadOnlyList<string> names) => names.Count == 0
             ? throw ApiException.Bad("namespace: at least one is required")
             : names.Select(name => StoredName(state, network, name));
 

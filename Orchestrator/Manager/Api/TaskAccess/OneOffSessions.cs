@@ -4,10 +4,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
-/// <summary>
-/// Tracks this manager's <c>exec --new</c> sessions. Like <c>docker compose run</c>, each has a temporary job. A sweep
-/// removes the jobs whose session has ended or whose manager is gone, as after a crash.
-/// </summary>
+/// <summary>Tracks this manager's <c>exec --new</c> sessions. Like <c>docker compose run</c>, each has a temporary job.
+/// A sweep removes the jobs whose session has ended or whose manager is gone.</summary>
 public sealed class OneOffSessions
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);

@@ -55,16 +55,22 @@ internal sealed partial class AcmeWork(
             LogUnexpected(logger, row.Host, e);
             error = new($"unexpected {e.GetType().Name}: see the leader's log") { IsTransient = true };
         }
-        // The ACME client reports a cancellation as a timeout, but a cancelled job is not a failure.
+        // The ACME client reports a cancellation as a timeout, but a cancelled attempt is not a failure.
         ct.ThrowIfCancellationRequested();
-        // The CA has lost the account. The next attempt registers the key again.
-        if (error.Type == "accountDoesNotExist" && StoredAccount is { } stored)
-            await context.ProposeAsync([Change.Update(stored with { Url = "" })], ct);
-        var hint = error.IsValidation ? await SelfCheckAsync(row.Host, ct) : null;
-        await UpdateAsync(row.Host, stored => CertificateRows.Failed(stored, error, hint, settings, context.Now), ct);
+        await StoreFailureAsync(row.Host, error, ct);
         return error.Message;
     }
 
+    private async Task StoreFailureAsync(string host, AcmeException error, CancellationToken ct)
+    {
+        // The CA has lost the account. The next attempt registers the key again.
+        if (error.Type == "accountDoesNotExist" && StoredAccount is { } lost)
+            await context.ProposeAsync([Change.Update(lost with { Url = "" })], ct);
+        var hint = error.IsValidation ? await SelfCheckAsync(host, ct) : null;
+        await UpdateAsync(host, stored => CertificateRows.Failed(stored, error, hint, settings, context.Now), ct);
+    }
+
+    /// <summary>Asks the CA when to renew the certificate (ACME Renewal Information, ARI).</summary>
     public async Task CheckRenewalAsync(DomainCertificate row, CancellationToken ct)
     {
         AcmeResponse? response = null;
@@ -112,6 +118,7 @@ internal sealed partial class AcmeWork(
     /// <summary>The external ACME client lego solves DNS-01 challenges. Other hosts use HTTP-01.</summary>
     private async Task StartOrderAsync(AcmeClient client, DomainCertificate row, CancellationToken ct)
     {
+        // ARI: the ID of the valid certificate from this CA that the order replaces.
         var replaces = client.HasRenewalInfo && row.Current is { } old && old.Origin == settings.DirectoryUrl
             && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
         if (!await UpdateAsync(row.Host, stored => stored.Order is null && stored.Current == row.Current
@@ -225,6 +232,7 @@ internal sealed partial class AcmeWork(
             await Task.Delay(SelfCheckPeriod, context.Time, ct);
     }
 
+    /// <returns>why the host's HTTP-01 challenge does not reach the gateway; null if it does</returns>
     private Task<string?> SelfCheckAsync(string host, CancellationToken ct) => context.CheckChallenge(
         host, account.Thumbprint,
         [

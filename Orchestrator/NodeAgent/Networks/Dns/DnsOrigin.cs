@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>The task or attached container that sent a query.</summary>
+/// <summary>The task or standalone container (one started with <c>docker run</c>) that sent a DNS query.</summary>
 /// <param name="Networks">in search order; empty for an unknown sender</param>
 /// <param name="Client">its upstream settings, such as <c>--dns</c>; null if it uses the host's name servers</param>
 internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, ClientNamespace? Namespace)
@@ -18,7 +18,7 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
         var client = table.Clients.GetValueOrDefault(sender.ToString());
         var netns = client is null ? null : namespaceOf(sender);
 
-        // A standalone container (guest) joins each network separately: only its namespace links its addresses.
+        // A standalone container (IsGuest) joins each network separately: only its netns links its addresses.
         var networks = client is { IsGuest: true } && netns is not null
             ? netns.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
             : NetworksOf(sender);

@@ -4,8 +4,9 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <remarks>A client is a local task or standalone container. A task "serves" while it is ready for traffic.</remarks>
 internal static class DnsTables
 {
-    /// <param name="networks">the networks of this node's tasks</param>
-    /// <param name="joining">networks of tasks that are about to start here</param>
+    /// <param name="view">the cluster's networks, services and tasks, as the managers last sent them</param>
+    /// <param name="networks">the networks of this node's tasks; those of the Docker engine are skipped</param>
+    /// <param name="joining">tasks that this node has prepared, which the view may not list yet</param>
     internal static DnsTable Of(
         NetworkView view, IEnumerable<RoutedNetwork> networks, IEnumerable<TaskNetworks> joining)
     {
@@ -32,7 +33,7 @@ internal static class DnsTables
         DnsTable table, NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, SharedNetworkNames shared,
         IEnumerable<TaskNetworks> joining)
     {
-        // Preferred to the managers' copy of the upstream settings, which version 0.2 does not send.
+        // Upstreams resolve external names. The node's own settings win, because managers of version 0.2 send none.
         var upstreams = joining.ToDictionary(task => task.Task, task => UpstreamsOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
             task.IsStandalone));
@@ -60,15 +61,15 @@ internal static class DnsTables
         {
             var on = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
             var searchOrder = on.Select(address => local[address.Network])
-                .OrderByDescending(network => stack.Length > 0 && network.Stack == stack)
+                .OrderByDescending(network => stack.Length > 0 && network.Stack == stack) // its own stack's come first
                 .Select(network => shared.NumberOf(network, isStandalone ? network.Namespace : ns)).ToArray();
-            foreach (var text in on.SelectMany(at => new[] { at.Address, at.Address6 }).Where(text => text.Length > 0))
+            foreach (var ip in IpsOf(on))
             {
-                table.Askers[text] = searchOrder;
+                table.Askers[ip] = searchOrder;
                 if (client is null)
-                    table.Clients.Remove(text);
+                    table.Clients.Remove(ip);
                 else
-                    table.Clients[text] = client;
+                    table.Clients[ip] = client;
             }
         }
     }
@@ -76,12 +77,15 @@ internal static class DnsTables
     /// <summary>Records what makes names resolve differently for this task than for other clients.</summary>
     private static void SetOverrides(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
     {
-        foreach (var text in addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
+        foreach (var ip in IpsOf(addresses))
             if (caller is { Stack: "", Self: null, Service: null })
-                table.Callers.Remove(text);
+                table.Callers.Remove(ip);
             else
-                table.Callers[text] = caller;
+                table.Callers[ip] = caller;
     }
+
+    private static IEnumerable<string> IpsOf(IEnumerable<NetworkAddress> addresses) =>
+        addresses.SelectMany(address => new[] { address.Address, address.Address6 }).Where(ip => ip.Length > 0);
 
     /// <summary>The task's own full name, with its address on its first network, as in its hosts file.</summary>
     private static DnsSelf? SelfOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> local) =>
@@ -146,34 +150,34 @@ internal static class DnsTables
         var byService = tasks.ToLookup(pair => pair.Task.Service);
         foreach (var service in services)
             foreach (var endpoint in service.Endpoints.Where(endpoint => endpoint.Network == network.Id))
-            {
-                var taskIps = byService[service.Id]
-                    .Where(pair => pair.Task.Serves || pair.Task.Id == service.Starting
-                        || (service.PublishesNotReady && pair.Task.IsDesired))
-                    .Select(pair => pair.Address).ToArray();
-                var isVirtual = endpoint.Address.Length > 0;
-                var isUnready = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
-                var virtualIp = new NetworkAddress
-                {
-                    Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6,
-                };
-                var addresses =
-                    isVirtual ? Named(isUnready ? [] : [virtualIp], network, isVirtual: true) : Named(taskIps, network);
-                foreach (var name in endpoint.Aliases.Prepend(service.Name)
-                    .Select(name => name.ToLowerInvariant()).Distinct())
-                {
-                    Merge(names, name, addresses with { IsService = true, Owner = service.Id.Value });
-                    if (isUnready)
-                        unreadyIps.Add((name, virtualIp));
-                    Merge(names, $"tasks.{name}", Named(taskIps, network));
-                    if (endpoint.PrimaryAddress is { } primary)
-                        Merge(
-                            names, $"primary.{name}",
-                            Named([primary], network, isVirtual: true) with { IsService = true });
-                }
-            }
+                AddEndpointNames(names, network, service, endpoint, [.. byService[service.Id]], unreadyIps);
         return unreadyIps.ToLookup(entry => entry.Name, entry => entry.Address);
     }
+
+    /// <summary>Adds <c>NAME</c>, <c>tasks.NAME</c> and <c>primary.NAME</c> for a service and its aliases.</summary>
+    private static void AddEndpointNames(
+        Dictionary<string, NamedAddresses> names, RoutedNetwork network, RoutedService service, RoutedEndpoint endpoint,
+        TaskOnNetwork[] tasks, List<(string Name, NetworkAddress Address)> unreadyIps)
+    {
+        var taskIps = tasks.Where(pair => IsListed(service, pair.Task)).Select(pair => pair.Address).ToArray();
+        var isVirtual = endpoint.Address.Length > 0; // Docker's endpoint mode vip, as opposed to dnsrr
+        var isUnready = isVirtual && !tasks.Any(pair => pair.Task.Serves);
+        var vip = new NetworkAddress { Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6 };
+        var addresses = isVirtual ? Named(isUnready ? [] : [vip], network, isVirtual: true) : Named(taskIps, network);
+        foreach (var name in endpoint.Aliases.Prepend(service.Name).Select(name => name.ToLowerInvariant()).Distinct())
+        {
+            Merge(names, name, addresses with { IsService = true, Owner = service.Id.Value });
+            if (isUnready)
+                unreadyIps.Add((name, vip));
+            Merge(names, $"tasks.{name}", Named(taskIps, network));
+            if (endpoint.PrimaryAddress is { } primary)
+                Merge(names, $"primary.{name}", Named([primary], network, isVirtual: true) with { IsService = true });
+        }
+    }
+
+    /// <summary>Ready tasks, one starting task while none is ready, or all as with publishNotReadyAddresses.</summary>
+    private static bool IsListed(RoutedService service, RoutedTask task) =>
+        task.Serves || task.Id == service.Starting || (service.PublishesNotReady && task.IsDesired);
 
     private static void AddHostNames(
         Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
@@ -208,7 +212,7 @@ internal static class DnsTables
                 IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
             : addresses;
 
-    /// <summary>The aliases are the short container id, then the host name. Null if that has its default.</summary>
+    /// <summary>The last alias; null if it is only the task ID or the short container ID (12 hex digits).</summary>
     private static string? HostnameOf(RoutedTask task) => task.Aliases is [.., var name] && name != task.Id.Value
         && (task.Aliases.Length > 1 || name.Length != 12 || !name.All(char.IsAsciiHexDigitLower))
             ? name.ToLowerInvariant()

@@ -13,8 +13,9 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
         : $"{ProtocolName.Of(Protocol)}/{new IPEndPoint(Address, (int)Number)}";
 }
 
-/// <summary>A host port for a local task. DNAT leads to an entry (an address of the router), then the task.</summary>
-/// <param name="Entry4">the IPv4 entry in the router, the overlay's network namespace; null without IPv4</param>
+/// <summary>A host-mode published port of a local task. The host forwards it (DNAT) to an address of the router, which
+/// is the network namespace of the overlay networks. The router then forwards it to the task.</summary>
+/// <param name="Entry4">the router's IPv4 address for this port; null without IPv4</param>
 /// <param name="Entry6">null if IPv6 is not used</param>
 /// <param name="Target">the task's port</param>
 internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress? Entry6, uint Target)
@@ -32,7 +33,7 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress?
 }
 
 /// <summary>All host ports that are forwarded to local tasks.</summary>
-/// <param name="Entries">one per bound host address, because the router cannot see the address before DNAT</param>
+/// <param name="Entries">router addresses by bound host address, which the router cannot see after DNAT</param>
 /// <param name="Unmapped">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,
@@ -70,10 +71,8 @@ internal sealed record LocalPortPlan(
         IPAddress? Of(AddressFamily family) => routerIps.FirstOrDefault(entry => entry.AddressFamily == family);
     }
 
-    /// <summary>
-    /// Existing mappings are kept, because connections may use them. New ones are derived from a hash, so that they are
-    /// the same after a restart where possible.
-    /// </summary>
+    /// <summary>Assigns each host address an entry of the router's address pool. Existing ones are kept, as connections
+    /// may use them. New ones start at a hash, so that they are the same after a restart where possible.</summary>
     private ImmutableDictionary<IPAddress, IPAddress> AssignEntries(HashSet<IPAddress> addresses)
     {
         var entries = Entries.RemoveRange(Entries.Keys.Where(address => !addresses.Contains(address)));

@@ -6,10 +6,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
-/// <summary>
-/// Creates sockets and starts programs in a network namespace. They inherit the namespace of the creating thread, so
-/// each call uses a new thread that enters the namespace and then exits.
-/// </summary>
+/// <summary>Creates sockets and starts programs in a network namespace. They inherit it from the creating thread, so
+/// each call uses a new thread that enters the namespace and then exits.</summary>
 internal static class NamespaceThread
 {
     /// <summary>With less than 128 KB of stack left, .NET would run the task on another thread.</summary>
@@ -50,10 +48,8 @@ internal static class NamespaceThread
         }
     }
 
-    /// <summary>
-    /// Opens a socket in that namespace, usable on any thread. It uses the system call directly: the threads that .NET
-    /// starts for its first socket would inherit the namespace, and put all later sockets there.
-    /// </summary>
+    /// <summary>Opens a socket in that namespace, usable on any thread. A direct system call, because the threads that
+    /// .NET starts for its first socket would inherit the namespace, and put all later sockets there.</summary>
     /// <param name="type">a raw socket is for ICMP</param>
     /// <exception cref="NetworkException">the socket cannot be created</exception>
     internal static Socket OpenSocket(string netns, SocketType type) => new(

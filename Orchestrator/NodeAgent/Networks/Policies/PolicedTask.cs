@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 internal sealed record PolicedTask(
     TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
 {
-    /// <summary>The service ID of an unlisted task: one that this node prepared, but that the view lacks.</summary>
+    /// <summary>Stands in for the unknown service of a task that the managers do not list.</summary>
     private static readonly ServiceId Unlisted = new("unlisted");
 
     private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true };
@@ -29,6 +29,7 @@ internal sealed record PolicedTask(
                 tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
         }
 
+        // Tasks that this node has prepared (Joining), but that the view does not list, keep their last policy.
         var unlisted = desired.Joining.Values
             .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))
             .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))
@@ -43,10 +44,8 @@ internal sealed record PolicedTask(
 
     internal static IEnumerable<IPAddress> AddressesOf(RoutedTask task) => task.Addresses.SelectMany(RouterState.IpsOf);
 
-    /// <summary>
-    /// After a reboot without managers, the saved view may be older than a task. Its service is then unknown, so the
-    /// task denies all callers if any service on its networks has an allow-list.
-    /// </summary>
+    /// <summary>After a reboot without managers, the saved view may be older than a task. Its service is then unknown,
+    /// so the task denies all callers if any service on its networks has an allow-list.</summary>
     private static PolicedTask? DenyIfUnknown(TaskNetworks task, NetworkView view) =>
         view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
             .SelectMany(service => service.Endpoints)

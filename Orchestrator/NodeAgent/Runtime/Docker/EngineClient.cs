@@ -16,10 +16,8 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
 
     private readonly HttpClient _streams = EngineTransport.CreateHttp(endpoint);
 
-    /// <summary>
-    /// Null until the API version is negotiated. Reset when the connection fails, because the engine may come back as
-    /// another version. Reads in progress on the old client continue.
-    /// </summary>
+    /// <summary>Null until the API version is negotiated. Reset when the connection fails, because the engine may
+    /// return as another version. Reads in progress continue on the old client.</summary>
     private volatile DockerClient? _docker;
 
     public string Endpoint => endpoint.ToString();
@@ -125,10 +123,8 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
     }
 
-    /// <summary>
-    /// Opens a raw streaming response. Docker.DotNet's readers do not signal when the response starts, and hide the log
-    /// message boundaries, which are needed to reassemble long lines.
-    /// </summary>
+    /// <summary>Opens a raw streaming response. Docker.DotNet's readers do not signal its start, and hide the log
+    /// message boundaries, which are needed to reassemble long lines.</summary>
     /// <param name="path">the API path, with its query</param>
     /// <returns>closes its connection when it is disposed</returns>
     internal Task<Stream> OpenAsync(string path, CancellationToken ct) => RequestAsync(

@@ -2,11 +2,9 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Rewrites the mounts of volume subpaths for engines before API 1.45. Each becomes a bind mount of a pin, a host mount
-/// of the subpath that <see cref="VolumeSubpaths"/> creates. The volume is also mounted below a masked directory, so
-/// that the engine counts it as in use. Pure.
-/// </summary>
+/// <summary>Emulates volume subpaths for engines before API 1.45. Each becomes a bind mount of a pin: a host mount of
+/// the subpath, created by <see cref="VolumeSubpaths"/>. The volume is also mounted below a masked directory, so that
+/// the engine counts it as in use. Pure.</summary>
 internal static class SubpathMounts
 {
     private const string Hidden = "/dev/.swarmnet-volumes";

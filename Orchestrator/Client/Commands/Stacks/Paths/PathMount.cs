@@ -54,7 +54,7 @@ internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, stri
         var subpath = Root.IsFile ? Path.GetFileName(Root.Name) : Subpath;
         var options = new VolumeOptionsDto
         {
-            // The owner of an empty folder is not known. An upload brings its own mode.
+            // World-writable, because it is not known which user writes to an empty folder. An upload has its own mode.
             Labels = Root.Labels.Add(ContainerOptions.WorldWritableLabel, "true"),
             // Files from the image would count as data.
             NoCopy = secret is not null || subpath.Length > 0 || Use.Mount.ReadOnly,

@@ -5,10 +5,8 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>
-/// Avoids uploading local files again if they differ from the stored secret only by the umask of their checkout. Git
-/// stores only the executable bit, so the Compose file's mode reveals that umask.
-/// </summary>
+/// <summary>Local files of a stack are uploaded as a secret. This avoids a new upload if they differ only by the umask
+/// of their Git checkout. Git stores only the executable bit, so the Compose file's mode reveals that umask.</summary>
 internal static class UploadModes
 {
     public const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
@@ -33,6 +31,7 @@ internal static class UploadModes
         return plan with { Secrets = secrets.ToImmutable() };
     }
 
+    /// <returns>the file without a request if the stored secret is kept</returns>
     private static async Task<PlannedFile> ReuseAsync(
         Invocation run, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
     {

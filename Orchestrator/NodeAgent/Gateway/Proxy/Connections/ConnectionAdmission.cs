@@ -52,14 +52,12 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket,
         (IPEndPoint)connection.LocalEndPoint!);
 
-    /// <summary>
-    /// Null unless the client is a local task. The host rewrites an external client's destination, but not a task's,
-    /// to an address of the uplink: the veth pair between the host and the router (the overlay's network namespace).
-    /// </summary>
+    /// <summary>Null unless the client is a local task. The host rewrites an external client's destination, but not a
+    /// task's, to an address of the uplink: the veth pair from the host to the overlay's network namespace.</summary>
     private static TaskOrigin? OriginOf(ConnectionContext connection, TaskClients clients)
     {
         if (!clients.IsUplink(ClientAddress.Unmap(((IPEndPoint)connection.LocalEndPoint!).Address)))
-            return null; // the proxy runs outside of a router
+            return null; // the proxy does not run in that namespace
         var dialled = DestinationOf(connection).Address;
         return clients.IsUplink(dialled)
             ? null
@@ -111,7 +109,6 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
     {
         if (client.Kind == ListenerKind.Https && !expectsProxyHeader)
             return true;
-        var input = connection.Transport.Input;
         var closing = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
 
         // A connection pool of a calling service may connect long before its first request.
@@ -121,26 +118,9 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
             limit.Token, closing.ConnectionClosedRequested);
         try
         {
-            while (expectsProxyHeader)
-            {
-                var read = await input.ReadAsync(linked.Token);
-                var status = ConsumeProxyHeader(connection, client, read.Buffer, read.IsCompleted);
-                if (status == OperationStatus.InvalidData)
-                    return false;
-                expectsProxyHeader = status != OperationStatus.Done;
-            }
-            while (client.Kind != ListenerKind.Https) // peeks until there are enough bytes to compare with the preface
-            {
-                var read = await input.ReadAsync(linked.Token);
-                var start = FirstBytes(read.Buffer, CleartextHttp2.Preface.Length);
-                var isUndecided = start.Length < CleartextHttp2.Preface.Length;
-                if (CleartextHttp2.Preface.SequenceEqual(start))
-                    CleartextHttp2.Select(connection.Features);
-                input.AdvanceTo(read.Buffer.Start, isUndecided ? read.Buffer.End : read.Buffer.Start);
-                if (!isUndecided || read.IsCompleted)
-                    return !isUndecided;
-            }
-            return true;
+            if (expectsProxyHeader && !await TryReadProxyHeaderAsync(connection, client, linked.Token))
+                return false;
+            return client.Kind == ListenerKind.Https || await TryDetectHttp2Async(connection, linked.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or SocketException)
         {
@@ -149,18 +129,39 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
     }
 
     /// <summary>Sets the client's peer from a complete header. A truncated header is invalid.</summary>
-    private static OperationStatus ConsumeProxyHeader(
-        ConnectionContext connection, ClientConnection client, ReadOnlySequence<byte> buffer, bool hasEnded)
+    private static async Task<bool> TryReadProxyHeaderAsync(
+        ConnectionContext connection, ClientConnection client, CancellationToken ct)
     {
-        var status = ProxyProtocolHeader.Parse(
-            FirstBytes(buffer, ProxyProtocolHeader.MaxBytes), out var length, out var source);
-        if (status == OperationStatus.InvalidData || (status == OperationStatus.NeedMoreData && hasEnded))
-            return OperationStatus.InvalidData;
-        var end = buffer.GetPosition(length);
-        connection.Transport.Input.AdvanceTo(end, status == OperationStatus.Done ? end : buffer.End);
-        if (source is not null)
-            client.Peer = new RemoteClient(source);
-        return status;
+        while (true)
+        {
+            var read = await connection.Transport.Input.ReadAsync(ct);
+            var status = ProxyProtocolHeader.Parse(
+                FirstBytes(read.Buffer, ProxyProtocolHeader.MaxBytes), out var length, out var source);
+            if (status == OperationStatus.InvalidData || (status == OperationStatus.NeedMoreData && read.IsCompleted))
+                return false;
+            var end = read.Buffer.GetPosition(length);
+            connection.Transport.Input.AdvanceTo(end, status == OperationStatus.Done ? end : read.Buffer.End);
+            if (source is not null)
+                client.Peer = new RemoteClient(source);
+            if (status == OperationStatus.Done)
+                return true;
+        }
+    }
+
+    /// <summary>Peeks at enough bytes to compare with the HTTP/2 preface. False if the input ends first.</summary>
+    private static async Task<bool> TryDetectHttp2Async(ConnectionContext connection, CancellationToken ct)
+    {
+        while (true)
+        {
+            var read = await connection.Transport.Input.ReadAsync(ct);
+            var start = FirstBytes(read.Buffer, CleartextHttp2.Preface.Length);
+            var isUndecided = start.Length < CleartextHttp2.Preface.Length;
+            if (CleartextHttp2.Preface.SequenceEqual(start))
+                CleartextHttp2.Select(connection.Features);
+            connection.Transport.Input.AdvanceTo(read.Buffer.Start, isUndecided ? read.Buffer.End : read.Buffer.Start);
+            if (!isUndecided || read.IsCompleted)
+                return !isUndecided;
+        }
     }
 
     private static ReadOnlySpan<byte> FirstBytes(ReadOnlySequence<byte> buffer, int max)

@@ -6,11 +6,9 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>
-/// The attempts of one request: chooses their tasks, builds their messages for YARP, and withholds a failed response
-/// if another task is to be tried. A task is ejected while its circuit breaker is open, as in Envoy. The instance is
-/// reused with its <see cref="Exchange"/>, the state of the request.
-/// </summary>
+/// <summary>The attempts of one proxied request: chooses their tasks (backends), builds their messages for YARP, and
+/// withholds a failed response if another task is to be tried. A task is ejected while its circuit breaker is open, as
+/// in Envoy. The instance is reused with its <see cref="Exchange"/>, the state of the request.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "Kestrel owns the stream that the body wraps.")]
 internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : HttpTransformer
 {
@@ -19,7 +17,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>How long an unsized response, possibly a normal page, may go on after <see cref="_outage"/>.</summary>
+    /// <summary>How long a response of unknown length may continue in an outage: it may be a normal page.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
     private CancellationToken _outage; // cancelled when the service's last task is about to stop, with requests queued
@@ -62,10 +60,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <summary>The task has received the whole request, and has not begun to respond.</summary>
     public bool AwaitsResponse => exchange.Status == 0 && _body?.HasEnded != false;
 
-    /// <summary>
-    /// Counts the outcome for the task's revision. Retries are not counted, because they would carry the failures of
-    /// one revision to the other. A response that began successfully may still be counted as failed later.
-    /// </summary>
+    /// <summary>Counts the outcome for the task's revision. A success may later change to a failure, but not back.
+    /// Retries are not counted, because they would carry the failures of one revision to the other.</summary>
     public void Count(bool hasFailed)
     {
         if (exchange.Attempts > 1 || _countedAsFailed == true || _countedAsFailed == hasFailed)
@@ -109,9 +105,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public void Start(Backend backend)
     {
         (exchange.Backend, Next, HasServerError, IsComplete, _countedAsFailed) = (backend, null, false, false, null);
-        _startedAt = exchange.Attempts++ == 0 && exchange.Hold is null
-            ? exchange.BeganAt
-            : exchange.Time.GetTimestamp();
+        var isImmediate = exchange.Attempts++ == 0 && exchange.Hold is null; // not retried, and not queued for a task
+        _startedAt = isImmediate ? exchange.BeganAt : exchange.Time.GetTimestamp();
         (_message, _isHalfOpen) = (null, backend.Breaker.IsEjected);
         backend.Breaker.OnChosen(_startedAt);
         _outage = exchange.Upstream!.Outage;
@@ -182,6 +177,13 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             return false;
         MergeEqualLengths(proxyResponse.Content.Headers);
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
+        return await BeginResponseAsync(httpContext, proxyResponse, status, cancellationToken);
+    }
+
+    /// <returns>whether YARP is to copy the task's response body; false if an error page replaces it</returns>
+    private async ValueTask<bool> BeginResponseAsync(
+        HttpContext httpContext, HttpResponseMessage proxyResponse, int status, CancellationToken cancellationToken)
+    {
         var response = httpContext.Response;
         var mayHaveBody = status is not (StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent);
         AdjustHeaders(proxyResponse, response, mayHaveBody);
@@ -271,6 +273,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private BackendQuery Query(long now)
     {
+        // Like sessionAffinity: ClientIP in Kubernetes.
         var bySource = exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true };
         var affinity = bySource ? StableHash.Of(exchange.Client.Text) : _cookie;
         return new BackendQuery(exchange.Port == 0, _tried, affinity, now) { HasSession = bySource && _tried is null };
