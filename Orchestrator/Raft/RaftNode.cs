@@ -7,10 +7,7 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>One Raft member: its lifecycle, and the entry point for proposals, operations and peers.</summary>
-/// <remarks>
-/// <see cref="NodeLoop"/> does the work. Any disk or state machine exception is fatal. A single-member group works
-/// like any other: an entry is committed once it is flushed.
-/// </remarks>
+/// <remarks><see cref="NodeLoop"/> does the work. Any disk or state machine exception is fatal.</remarks>
 public sealed partial class RaftNode : IProposer, IAsyncDisposable
 {
     private static readonly TimeSpan RotationTimeout = TimeSpan.FromMinutes(1);
@@ -35,17 +32,14 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     public MemberStatus Status => _context.Board.Current;
 
-    /// <summary>Index of the last entry the state machine has seen.</summary>
     public ulong AppliedIndex => _context.AppliedIndex;
 
     public TimeProvider Time => _context.Time;
 
     public TimeSpan TransferTimeout => 3 * _context.Options.Election;
 
-    /// <summary>
-    /// Opens the directory and restores the latest snapshot. Later entries are applied once the group confirms them.
-    /// Blocks; call it before serving.
-    /// </summary>
+    /// <summary>Restores the latest snapshot. Later entries are applied once the group confirms them.</summary>
+    /// <remarks>Blocks; call it before serving.</remarks>
     /// <exception cref="LogException">in use, newer version, corrupt, another node's, or the disk fails</exception>
     /// <exception cref="ArgumentException">the options are invalid</exception>
     public static RaftNode Open(RaftNodeOptions options, RaftContext context)
@@ -59,14 +53,11 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     }
 
     /// <summary>Works on any member. The command is retried across leader changes and applied at most once.</summary>
-    /// <remarks>
-    /// The bytes must not change until the call returns, nor later when it was cancelled. A cancelled command may
-    /// still be applied.
-    /// </remarks>
+    /// <remarks>Keep the bytes unchanged until it returns, and forever if cancelled: it may still be applied.</remarks>
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct) =>
         ProposeAsync(command, fenceTerm: 0, ct);
 
-    /// <param name="fenceTerm">refused when it reaches the log in another term; 0: any term</param>
+    /// <param name="fenceTerm">the command is rejected if it reaches the log in another term; 0: any term</param>
     /// <exception cref="ProposalException">the command may or may not be applied later: the message says so</exception>
     internal ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, ulong fenceTerm, CancellationToken ct) =>
         new(_context.Inbox.ProposeAsync(new Proposal(command, fenceTerm, ct), ct));
@@ -112,10 +103,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     /// <summary>When a log encryption key was last created or deleted.</summary>
     public DateTimeOffset KeysChangedAt => _context.Disk.KeysChangedAt;
 
-    /// <summary>
-    /// Rotates the log's key, and completes when no file uses the old key. If a rotation is already in progress, only
-    /// finishes that one.
-    /// </summary>
+    /// <summary>Rotates the log's key, or finishes a rotation in progress. Waits until the old key is unused.</summary>
     /// <exception cref="ProposalException">no leader, or a timeout. The new key may be in use, and the old one is
     /// deleted after later snapshots</exception>
     /// <exception cref="LogException">the disk failed</exception>

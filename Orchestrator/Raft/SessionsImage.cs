@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>The snapshot form of <see cref="ClientSessions"/>, which deduplicates retried commands.</summary>
+/// <summary>The Raft snapshot ("image") of <see cref="ClientSessions"/>, which deduplicates retried commands.</summary>
 [MessagePackObject]
 public sealed record SessionsImage
 {
@@ -55,7 +55,7 @@ public sealed record ResultImage
 
     [Key(1)] public ulong Index { get; init; }
 
-    /// <summary>Null when accepted.</summary>
+    /// <summary>Why the state machine rejected the command; null if it accepted it.</summary>
     [Key(2)] public RefusalKind? Refusal { get; init; }
 
     [Key(3)] public string Subject { get; init; } = "";

@@ -3,10 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Client.Credentials;
 
-/// <summary>
-/// Runs a Docker credential helper, <c>docker-credential-NAME get|store|erase</c>. The request is written to stdin,
-/// so that it does not appear in process lists.
-/// </summary>
+/// <summary>Runs a Docker credential helper. The request goes to stdin, so that process lists do not show it.</summary>
 internal static class CredentialHelper
 {
     /// <summary>The helper may prompt the user to unlock its store.</summary>

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>Prints a single object, as JSON or through a template.</summary>
 public static class SingleView
 {
     public static void Write(TextWriter output, JsonNode value, TemplateSchema schema, string format) =>

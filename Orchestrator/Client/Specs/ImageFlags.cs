@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Flags for resolving image tags to digests, and for registry credentials.</summary>
 internal static class ImageFlags
 {
     public const string Resolve = "--resolve-image";

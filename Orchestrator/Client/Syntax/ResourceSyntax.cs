@@ -37,7 +37,6 @@ public static class ResourceSyntax
             ? limit
             : throw new FormatException($"\"{text}\" is not a valid limit: use a number, or -1 for unlimited");
 
-    /// <summary><c>gpu=2</c>.</summary>
     public static GenericResourceDto ParseGeneric(string text)
     {
         var kind = KeyValues.KeyOf(text);

@@ -8,12 +8,12 @@ namespace Orchestrator.Control.Jobs;
 /// </summary>
 internal static class StalledRuns
 {
-    /// <summary>One task waits, and each other waits or is a retry: failing tasks may never all wait at once.</summary>
+    /// <summary>Retries count even while they run, because tasks that keep failing rarely all wait at once.</summary>
     public static bool IsStalled(TaskPlan plan, JobRun run)
     {
         var tasks = Unfinished(plan, run);
         return tasks.Exists(task => IsWaiting(plan, task))
-            && tasks.TrueForAll(task => task.Restart is { Failed: > 0 } || IsWaiting(plan, task));
+            && tasks.TrueForAll(task => IsRetry(task) || IsWaiting(plan, task));
     }
 
     /// <summary>All of its unfinished tasks wait, so a new run overlaps with nothing.</summary>
@@ -23,11 +23,13 @@ internal static class StalledRuns
     private static List<ServiceTask> Unfinished(TaskPlan plan, JobRun run) =>
         [.. plan.Active.Where(task => task.Run == run.Number && !Restarts.IsFinal(plan.State, task))];
 
+    private static bool IsRetry(ServiceTask task) => task.Restart is { Failed: > 0 };
+
     /// <summary>The task waits for a retry, a dependency or a node.</summary>
     private static bool IsWaiting(TaskPlan plan, ServiceTask task) => task switch
     {
         { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true, // ended without success
-        { Desired: TaskState.Ready } when task.Restart is { Failed: > 0 } || plan.WaitReason is not null => true,
+        { Desired: TaskState.Ready } when IsRetry(task) || plan.WaitReason is not null => true, // start is delayed
         // Unschedulable. That is no stall if the run has completed slots: the newer run may hold the resources.
         { NodeId: null, Status.Error.Length: > 0 } =>
             task.PinnedNode is not null || !plan.CompletedSlots.Any(slot => slot.Run == task.Run),

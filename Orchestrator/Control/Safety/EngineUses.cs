@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Finds the volumes and images that a node's Docker API must not remove, and resolves mounts. Pure.</summary>
+/// <summary>What the cluster uses on a node's Docker engine: mounts, and volumes and images to keep. Pure.</summary>
 public static class EngineUses
 {
     /// <param name="state">includes all namespaces, because they share the engine</param>
@@ -27,14 +27,16 @@ public static class EngineUses
     }
 
     /// <summary>Images of scheduled or scaled-to-zero services, unless a running service uses the same image.</summary>
-    private static IEnumerable<string> IdleImages(StateSnapshot state)
-    {
-        return ImageCatalog.CurrentUses(state).GroupBy(use => use.Image.Split('@')[^1], StringComparer.Ordinal)
-            .Where(uses => uses.All(use => use.Service.Spec.Mode.IsJob || IsIdle(use.Service)))
-            .SelectMany(uses => uses.Where(use => IsIdle(use.Service)).Select(use => use.Image)).Distinct();
+    private static IEnumerable<string> IdleImages(StateSnapshot state) => ImageCatalog.CurrentUses(state)
+        .GroupBy(use => use.Image.Split('@')[^1], StringComparer.Ordinal) // by digest
+        .Where(uses => uses.All(use => use.Service.Spec.Mode.IsJob || IsIdle(state, use.Service)))
+        .SelectMany(uses => uses.Where(use => IsIdle(state, use.Service)).Select(use => use.Image)).Distinct();
 
-        bool IsIdle(Service service) => service.Spec.Mode.IsJob
-            ? ServiceOptions.Schedule.Of(service.Spec).Length > 0
-            : state.PolicyOf(service)?.Clamp(0) == 0 || InUse.IsScaledToZero(state, service);
+    private static bool IsIdle(StateSnapshot state, Service service)
+    {
+        if (service.Spec.Mode.IsJob)
+            return ServiceOptions.Schedule.Of(service.Spec).Length > 0;
+        var mayAutoscaleToZero = state.PolicyOf(service)?.Clamp(0) == 0;
+        return mayAutoscaleToZero || InUse.IsScaledToZero(state, service);
     }
 }

@@ -21,7 +21,6 @@ public static class FileVersions
             .OrderByDescending(other => other.Number);
 
     /// <summary>Creates a version under the same name, and updates each service that has not pinned one.</summary>
-    /// <param name="current">the current version</param>
     /// <param name="next">a copy with a new ID and the changes applied</param>
     public static ImmutableArray<Change> RotationChanges(
         StateSnapshot state, TaskFile current, TaskFile next, DateTimeOffset now)

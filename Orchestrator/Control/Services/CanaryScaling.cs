@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Chooses the slots (replica numbers) to remove during a canary, so that both revisions serve.</summary>
 internal static class CanaryScaling
 {
-    /// <summary>The canary stage lasts until promotion or rollback, which then remove its extra old slot.</summary>
+    /// <summary>Also during the promotion or rollback, which removes the extra slot that the old task kept.</summary>
     public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
         || service.UpdateStatus is { State: UpdateState.RollbackStarted }
         || (service.UpdateStatus is { State: UpdateState.Updating } && CanarySplit.IsRequested(service.Spec));
@@ -14,7 +14,7 @@ internal static class CanaryScaling
     /// <param name="replicas">at least 1</param>
     public static HashSet<int> SlotsToRemove(Service service, IEnumerable<ServiceTask> tasks, int replicas)
     {
-        // Each order lists the slots to keep first. Ties keep this base order: serving slots, then the usual order.
+        // Every order below puts the slots to keep first. Ties prefer serving slots, then reverse the removal order.
         var slots = tasks.GroupBy(task => task.Slot).Reverse()
             .OrderByDescending(slot => slot.Any(task => task.Status.IsServing)).ToList();
         if (!CanarySplit.IsCanaryStage(service)) // promoted or rolling back: "new" is the revision that stays

@@ -15,27 +15,31 @@ namespace Orchestrator.Control.Stacks;
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 public static class Pruning
 {
-    /// <summary>False if the last deployment has succeeded, and this one changes no remaining service.</summary>
+    /// <summary>Pruning waits if the last deployment did not succeed, a job runs, or a kept service changes.</summary>
     /// <param name="services">the names of the services that the deployment describes</param>
     public static bool MustWaitFor(
         StateSnapshot before, StateSnapshot after, string stack, IEnumerable<string> services) =>
         new StackRevisions(before, stack).Newest is { HasSucceeded: false, IsExternal: false }
         || OneShots.RunningIn(before, stack).Count > 0
         || services.Select(after.ServiceNamed).OfType<Service>().Any(service =>
-            before.Service(service.Id)?.Revision != service.Revision
-            || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true });
+            HasChanged(before, service) || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true });
 
     /// <summary>Whether a service must be removed at once, because another one takes its data or a host port.</summary>
     public static bool MustPrecede(StateSnapshot before, StateSnapshot after, Service pruned) =>
-        after.Services.Values.Where(next => before.Service(next.Id)?.Revision != next.Revision).Any(next =>
-        {
-            var old = before.Service(next.Id)?.Spec;
-            var gained = DataOf(next.Spec).Except(DataOf(old)).ToList();
-            if (DataOf(pruned.Spec).Any(source => gained.Exists(other => MountSources.Overlap(source, other))))
-                return true;
-            var takesPort = HostPortsOf(next.Spec).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned.Spec)).Any();
-            return takesPort || (old is null && UsesHostNetwork(next.Spec) && UsesHostNetwork(pruned.Spec));
-        });
+        after.Services.Values.Where(next => HasChanged(before, next))
+            .Any(next => TakesOver(pruned.Spec, before.Service(next.Id)?.Spec, next.Spec));
+
+    private static bool HasChanged(StateSnapshot before, Service service) =>
+        before.Service(service.Id)?.Revision != service.Revision;
+
+    private static bool TakesOver(ServiceSpec pruned, ServiceSpec? old, ServiceSpec next)
+    {
+        var gained = DataOf(next).Except(DataOf(old)).ToList();
+        var takesData = DataOf(pruned).Any(source => gained.Exists(other => MountSources.Overlap(source, other)));
+        var takesPort = HostPortsOf(next).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned)).Any();
+        var mayTakeUndeclaredPort = old is null && UsesHostNetwork(next) && UsesHostNetwork(pruned);
+        return takesData || takesPort || mayTakeUndeclaredPort;
+    }
 
     /// <summary>The volumes and host paths that the tasks can write to.</summary>
     public static IEnumerable<string> DataOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
@@ -81,27 +85,32 @@ public static class Pruning
     /// <summary>Removes the next unused objects, services first, or ends the deployment. Empty while waiting.</summary>
     public static ImmutableArray<Change> Next(ReconcileContext context, StackRevision revision)
     {
-        var state = context.State;
-        var remaining = Remaining(state, revision).ToList();
-        if (WouldInterrupt(state, revision))
+        if (WouldInterrupt(context.State, revision))
             return [];
-        var inUse = new InUse(state);
-        var pruned = remaining.Select(value => value.Key).ToHashSet(StringComparer.Ordinal);
-        var byIsUnused = remaining.ToLookup(value => value switch
-        {
-            Service service => inUse.ServicesOf(service).All(user => pruned.Contains(user.Key)),
-            TaskFile file => !FileVersions.Of(state, file).Any(inUse.IsUsed),
-            _ => true,
-        });
-        if (byIsUnused[true].OfType<Service>().ToList() is [_, ..] services)
+        var remaining = Remaining(context.State, revision).ToList();
+        var unused = UnusedAmong(context.State, remaining);
+        if (unused.OfType<Service>().ToList() is [_, ..] services)
             return [Change.Require(revision), .. Remove(context, services)];
-        if (byIsUnused[true].FirstOrDefault() is { } next)
+        if (unused is [var next, ..])
             return [Change.Require(revision), .. Remove(context, next)];
         var deployment = revision.Deployment! with
         {
-            State = DeploymentState.Succeeded, Warnings = [.. byIsUnused[false].Select(WarningFor)],
+            State = DeploymentState.Succeeded, Warnings = [.. remaining.Select(WarningFor)],
         };
         return [Change.Update(revision with { Deployment = deployment })];
+    }
+
+    /// <summary>A service counts as unused if all services that use it are pruned too.</summary>
+    private static List<IStoreObject> UnusedAmong(StateSnapshot state, List<IStoreObject> pruned)
+    {
+        var inUse = new InUse(state);
+        var keys = pruned.Select(value => value.Key).ToHashSet(StringComparer.Ordinal);
+        return pruned.FindAll(value => value switch
+        {
+            Service service => inUse.ServicesOf(service).All(user => keys.Contains(user.Key)),
+            TaskFile file => !FileVersions.Of(state, file).Any(inUse.IsUsed),
+            _ => true,
+        });
     }
 
     private static IEnumerable<IStoreObject> Remaining(StateSnapshot state, StackRevision revision) =>

@@ -33,7 +33,6 @@ internal sealed class StateBuilder
         _tasks = new TaskTable(state, _contents);
     }
 
-    /// <inheritdoc cref="StateSnapshot.Format"/>
     public int Format { get; set; }
 
     public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
@@ -45,7 +44,7 @@ internal sealed class StateBuilder
         return value is not null;
     }
 
-    /// <summary>Stores the object, unless its name or a unique key (<see cref="Claim"/>) is taken.</summary>
+    /// <summary>Stores the object, unless its name or a claim (a unique key such as a port) is taken.</summary>
     /// <param name="old">the stored object; null if it is new</param>
     /// <param name="meta">replaces the object's metadata</param>
     public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
@@ -184,6 +183,7 @@ internal sealed class StateBuilder
             return true;
         var isUsedByDomain = Format >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
             && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
+        // Claims also index references: each user of an object has a key with that object's prefix.
         return isUsedByDomain || (Claim.On(stored) is { } prefix && _claims.HasAny(prefix));
     }
 

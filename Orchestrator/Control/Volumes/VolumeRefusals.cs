@@ -4,7 +4,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>The errors that several volume commands share.</summary>
 public static class VolumeRefusals
 {
     public static StorageException NotFound(string name) =>

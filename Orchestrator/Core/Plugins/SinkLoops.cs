@@ -3,10 +3,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>
-/// Runs one loop for each enabled plugin of an extension point, and restarts it when the plugin's record changes. A
-/// loop that fails is logged and restarted: a sink never stops the daemon.
-/// </summary>
+/// <summary>Runs a loop per enabled plugin of an extension point, restarted on a failure or a plugin change.</summary>
 /// <param name="feed">runs until it is cancelled</param>
 public sealed partial class SinkLoops(
     IPlugins plugins, ExtensionPoints point, Func<PluginRecord, CancellationToken, Task> feed, TimeProvider clock,
@@ -56,7 +53,7 @@ public sealed partial class SinkLoops(
             {
                 await feed(plugin, ct);
             }
-            catch (Exception e)
+            catch (Exception e) // a sink must never stop the daemon
             {
                 if (!ct.IsCancellationRequested)
                     LogFailed(log, plugin.Name, e);

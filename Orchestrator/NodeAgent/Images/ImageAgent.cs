@@ -92,14 +92,16 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
             ?? throw new EndOfStreamException();
         var reply = await images.PruneAsync(
             needed.Images.Concat(runners.Records().SelectMany(task => task.Assignment.Template.AllImages())),
-            request.MinAge,
-            isPushed => request.Operation == ImageOperation.Prune || storage.Disks.Measure().Pressure.Length > 0
-                || (isPushed && images.Pushed.Length > PushedImage.CollectAbove),
-            ct);
+            request.MinAge, ShouldRemove, ct);
         foreach (var image in reply.Removed)
             LogRemoved(image);
         refresh();
         return reply;
+
+        // Unless a prune was requested, images go only under disk pressure, or if too many were pushed to this node.
+        bool ShouldRemove(bool isPushed) => request.Operation == ImageOperation.Prune
+            || storage.Disks.Measure().Pressure.Length > 0
+            || (isPushed && images.Pushed.Length > PushedImage.CollectAbove);
     }
 
     private async Task ExportAsync(

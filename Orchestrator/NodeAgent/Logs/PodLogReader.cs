@@ -26,8 +26,9 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         while (runners.Find(task)?.View.Task.Status is { } taskStatus)
         {
             var status = taskStatus.Containers.FirstOrDefault(entry => entry.Name == name);
-            if (status is { State: not PodContainerState.Waiting, ContainerId.Length: > 0 } && status != lastRead
-                && await agent.Runtime.InspectAsync(status.ContainerId, ct) is { } container)
+            var hasStarted = status is { State: not PodContainerState.Waiting, ContainerId.Length: > 0 };
+            if (hasStarted && status != lastRead
+                && await agent.Runtime.InspectAsync(status!.ContainerId, ct) is { } container)
             {
                 found = true;
                 options = await CopyAsync(container with { TaskId = task, NameInPod = name }, options, output, ct);
@@ -40,13 +41,12 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         return found;
     }
 
-    /// <summary>Follows the main container through suspensions, as for a backup, and restarts in place.</summary>
+    /// <summary>Follows the main container if it is stopped for a time, as for a backup, or is restarted.</summary>
     public async Task ReadMainAsync(
         ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
         options = await CopyAsync(container, options, output, ct);
-        while (options.Follow && runners.Find(container.TaskId)?.View is { } view
-            && (view.Task.Status.Suspension is not null || view.Task.Assignment.InPlaceRestart is not null))
+        while (options.Follow && runners.Find(container.TaskId)?.View is { } view && MayStartAgain(view.Task))
             if (view.Seen is InspectResult.Seen { Container: var latest } && latest.StartedAt != container.StartedAt)
                 options = await CopyAsync(container = latest, options, output, ct);
             else if (view.Task.Status.State.IsTerminal())
@@ -54,6 +54,9 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
             else
                 await Task.Delay(CheckInterval, agent.Clock, ct);
     }
+
+    private static bool MayStartAgain(TaskRecord task) =>
+        task.Status.Suspension is not null || task.Assignment.InPlaceRestart is not null;
 
     /// <returns>the options for the lines of the container's next run</returns>
     private async Task<LogOptions> CopyAsync(
@@ -67,7 +70,8 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
                     ? line
                     : line with { TaskId = container.TaskId, Container = container.NameInPod },
                 ct);
-            if (line.Stream != LogStream.System && !(since > line.Timestamp))
+            var isBeforeSince = since > line.Timestamp; // false if null
+            if (line.Stream != LogStream.System && !isBeforeSince)
                 since = line.Timestamp.AddTicks(1);
         }
         // A restarted container still has its earlier lines, including those that the tail option skipped.

@@ -8,7 +8,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>Serves <see cref="PeerLinks"/> to other managers.</summary>
+/// <summary>Tells other managers which Raft peers this one can reach, and its current time.</summary>
 public static class PeerLinksEndpoint
 {
     /// <param name="routes">the cluster port's routes only</param>

@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Gateway;
 
-/// <summary>The URLs of services, in lists and at the end of a deployment.</summary>
 internal static class ServiceUrls
 {
     private const int MaxInColumn = 3;

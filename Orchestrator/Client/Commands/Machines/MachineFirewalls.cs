@@ -22,7 +22,8 @@ internal sealed class MachineFirewalls(
             if (commands.Count > 0)
                 machine.Report(string.Join("\n  ", commands.Prepend(
                     $"warning: {firewall.Name} lacks rules for the cluster. Run as root on this host:")));
-            if (!machine.IsMember && nodes.Count > plans.Keys.Count(other => other.IsMember))
+            var hasUnlistedNodes = nodes.Count > plans.Keys.Count(other => other.IsMember);
+            if (!machine.IsMember && hasUnlistedNodes)
                 machine.Report("the firewalls of the other nodes must allow this host. To see their commands, name "
                     + "them in this command too, or run \"swarmnet doctor\" on each after the join.");
         }

@@ -74,15 +74,8 @@ internal static class RemovalPlanner
         if (plan.DeletesCluster && !force)
             throw Conflict($"{name} is the only node, so its removal deletes the cluster",
                 "Save the state with \"swarmnet backup\" if you need it, and add --force.");
-        var managers = nodes.Where(other => other.Id != node.Id && other.Spec.Role == "manager").ToList();
-        var reachable = managers.Count(other => other.ManagerStatus?.Reachability == "reachable");
-        if (plan.Demotes && managers.Count == 0)
-            throw Conflict($"{name} is the last manager", "Promote another node, or remove the workers first.");
-        if (plan.Demotes && reachable <= managers.Count / 2)
-            throw Conflict($"without {name}, only {reachable} of {managers.Count} managers are reachable: no quorum",
-                "Bring the unreachable managers back, or remove them first: swarmnet node rm --force NODE");
-        if (plan.Demotes && reachable == (managers.Count / 2) + 1)
-            warnings.Add("afterwards, the failure of one more manager loses the quorum");
+        if (plan.Demotes && CheckQuorumWithout(node, nodes) is { } warning)
+            warnings.Add(warning);
         var volumeNames = string.Join(", ", volumes);
         if (volumeNames.Length > 0 && !force)
             throw Conflict($"{name} holds the data of these volumes: {volumeNames}",
@@ -90,10 +83,26 @@ internal static class RemovalPlanner
                 + "With --force, the data stays on the host, where the cluster cannot use it.");
         if (volumeNames.Length > 0)
             warnings.Add($"these volumes stay on the host, where the cluster cannot use them: {volumeNames}");
-        if (plan.Drains && !force && !nodes.Any(other =>
-            other.Id != node.Id && other is { Status.State: "ready", Spec.Availability: "active" }))
+        var hasOtherActiveNode = nodes.Any(other =>
+            other.Id != node.Id && other is { Status.State: "ready", Spec.Availability: "active" });
+        if (plan.Drains && !force && !hasOtherActiveNode)
             throw Conflict($"no other node can take the tasks of {name}", "Activate another node, or add --force.");
         return plan with { Warnings = warnings };
+    }
+
+    /// <returns>a warning if the remaining managers are only just a quorum; otherwise null</returns>
+    private static string? CheckQuorumWithout(NodeDto node, IReadOnlyList<NodeDto> nodes)
+    {
+        var name = NameSearch.NameOf(node);
+        var managers = nodes.Where(other => other.Id != node.Id && other.Spec.Role == "manager").ToList();
+        var reachable = managers.Count(other => other.ManagerStatus?.Reachability == "reachable");
+        var quorum = (managers.Count / 2) + 1;
+        if (managers.Count == 0)
+            throw Conflict($"{name} is the last manager", "Promote another node, or remove the workers first.");
+        if (reachable < quorum)
+            throw Conflict($"without {name}, only {reachable} of {managers.Count} managers are reachable: no quorum",
+                "Bring the unreachable managers back, or remove them first: swarmnet node rm --force NODE");
+        return reachable == quorum ? "afterwards, the failure of one more manager loses the quorum" : null;
     }
 
     private static CliException Conflict(string message, string fix) => new(ExitCode.Conflict, message, null, fix);

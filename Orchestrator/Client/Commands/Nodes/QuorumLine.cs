@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Formats the quorum status: how many managers may fail.</summary>
 internal static class QuorumLine
 {
     public static string Of(QuorumDto quorum) => Voters(quorum) + Learners(quorum.Learners);

@@ -36,7 +36,7 @@ internal static class ManifestSteps
         var release = new HelmRelease(ns, state);
         state = await state.CompareSecretsAsync(run, release.Plan, ct);
         var step = await CheckAsync(release);
-        // What looked like a repeat of the last Helm release changes a secret or an image, say: plan an upgrade.
+        // The plan repeats the last Helm release, but a secret or an image has changed: plan it again as an upgrade.
         if (release.NeedsUpgrade(step.Steps))
             step = await CheckAsync(new HelmRelease(ns, state, missed: release));
         ComposeFiles.Warn(run, ChartPasswords.Warnings(ns, step.Steps));

@@ -32,7 +32,6 @@ internal sealed record StackNaming(string Stack)
                 + "(letters, digits, - and _), starting and ending with a letter or digit");
     }
 
-    /// <summary>For secrets and configs.</summary>
     public static void CheckFileName(string name, Section section)
     {
         if (!IsName(name, MaxFileNameLength, "-_."))

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>Finds the smallest set of victims on a node. Ties are broken by eviction order.</summary>
+/// <summary>Finds the fewest tasks (occupants) to preempt on a node. Ties are broken by eviction order.</summary>
 internal static class VictimSearch
 {
     /// <summary>Limits the sets tried per node. Beyond it, the largest tasks are chosen greedily.</summary>

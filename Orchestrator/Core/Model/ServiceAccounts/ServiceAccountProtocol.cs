@@ -2,10 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The tokens of all tasks of the node that have a service account; it replaces the previous set. Only for agents with
-/// <see cref="AgentAbilities.Teams"/> (namespace support).
-/// </summary>
+/// <summary>Replaces all service account tokens of a node's tasks. Only for agents that support namespaces.</summary>
 [MessagePackObject]
 public sealed record TaskTokenSet : ManagerMessage
 {

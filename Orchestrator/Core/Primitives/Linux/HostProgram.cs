@@ -14,7 +14,6 @@ public static class HostProgram
     /// <summary>If the program exhausts the memory, the kernel must kill the program, not a task.</summary>
     private const string WithoutOomProtection = """{ echo 500 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@" """;
 
-    /// <param name="setPriv">the program <c>setpriv</c></param>
     public static ProcessStartInfo StartInfo(string setPriv, IEnumerable<string> command)
     {
         // SIGKILL, because a restic that shuts down gracefully could save the truncated input of a dead daemon.

@@ -15,15 +15,15 @@ namespace Orchestrator.Manager.Api.Audit;
 /// The outermost middleware of a listener. It records changes, upgraded connections (exec), reads of keys and files,
 /// and denials, just before the response starts. A streamed response can still fail, so it is recorded when it ends.
 /// </summary>
-/// <param name="hasSecretPaths">the listener's credential is in the path, and its denial is a 404</param>
+/// <param name="hasSecretPaths">URLs contain the credential, as for deploy webhooks; a wrong one gets a 404</param>
 internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
 {
     /// <summary>The browser's address, on the requests of a command of the web UI.</summary>
     public const string FromHeader = "X-Swarmnet-From";
 
     private const int MaxText = 500;
-    private const int SocketLevel = 1;
-    private const int PeerCredentials = 17;
+    private const int SocketLevel = 1; // SOL_SOCKET
+    private const int PeerCredentials = 17; // SO_PEERCRED
 
     /// <summary>A power of two. Callers share buckets, which bounds the memory.</summary>
     private const int Buckets = 1024;
@@ -31,12 +31,12 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     /// <summary>Rate limits by caller for failed requests, whose entries must not evict other entries.</summary>
     private readonly ConcurrentDictionary<int, TokenBucket> _failures = new();
 
+    /// <summary>Trusts <see cref="FromHeader"/> only on the daemon's own Unix socket, and only with a token.</summary>
     public static string ClientOf(HttpContext http)
     {
-        if (http.Request.Headers.TryGetValue(FromHeader, out var from) && http.Connection.RemoteIpAddress is null
-            && RawConnection.KindOf(http) == ApiSocketKind.Own
-            && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
-            && IPAddress.TryParse(from.ToString(), out var browser))
+        var isOwnSocket = http.Connection.RemoteIpAddress is null && RawConnection.KindOf(http) == ApiSocketKind.Own;
+        if (isOwnSocket && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
+            && IPAddress.TryParse(http.Request.Headers[FromHeader].ToString(), out var browser))
             return browser.ToString();
         return http.Features.Get<RawConnection>() is { } connection ? connection.Peer ??= PeerOf(http) : PeerOf(http);
     }
@@ -66,35 +66,19 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     {
         if (api.Audit is not { } log)
             return;
-        var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
+        var caller = Caller.Of(http);
         var status = target.IsHijacked ? StatusCodes.Status101SwitchingProtocols : http.Response.StatusCode;
-        var isAnonymous = caller == Caller.Anonymous;
-        var result = ResultOf(http, target, status, isAnonymous);
-        if (target.IsDryRun || !IsRecorded(permission, http, result))
+        var result = ResultOf(http, target, status, isAnonymous: caller == Caller.Anonymous);
+        if (target.IsDryRun || !IsRecorded(http.RequiredPermission(), http, result))
             return;
-        var isFailure = result is AuditEntry.Denied or AuditEntry.Failed
-            || (result == AuditEntry.Aborted && target is { Name: null, HasProposed: false });
-        if (isFailure && !FailureBucketOf(caller).TryTake())
+        var wasAbortedEarly = result == AuditEntry.Aborted && target is { Name: null, HasProposed: false };
+        if ((result is AuditEntry.Denied or AuditEntry.Failed || wasAbortedEarly) && !FailureBucketOf(caller).TryTake())
         {
             log.CountDropped();
             return;
         }
-        // An anonymous path may be a secret URL that was sent to the wrong port.
-        var hidesPath = isAnonymous || hasSecretPaths;
-        var path = hidesPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
-        var entry = new AuditEntry
-        {
-            Time = api.Time.GetUtcNow(),
-            User = caller.Name,
-            From = ClientOf(http),
-            Namespace = !isAnonymous && IsInCallersNamespace(caller, permission) ? caller.Namespace : "",
-            Action = permission?.ToString() ?? "",
-            Target = Sanitize(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
-            Request = Sanitize($"{http.Request.Method} {path}"),
-            Result = result,
-            Status = result == AuditEntry.Aborted ? 0 : status,
-        };
-        foreach (var part in target.Parts)
+        var entry = EntryOf(http, target, result, status);
+        foreach (var part in target.Parts) // the single writes of a request that commits several
             log.Append(entry with
             {
                 Namespace = PermissionCatalog.IsNamespaced(part.Permission) ? part.Namespace : "",
@@ -102,6 +86,24 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
                 Result = AuditEntry.Ok, Status = StatusCodes.Status200OK,
             });
         log.Append(entry);
+    }
+
+    private AuditEntry EntryOf(HttpContext http, AuditTarget target, string result, int status)
+    {
+        var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
+        var isAnonymous = caller == Caller.Anonymous;
+        // An anonymous path may be a secret URL that was sent to the wrong port.
+        var hidesPath = isAnonymous || hasSecretPaths;
+        var path = hidesPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
+        return new AuditEntry
+        {
+            Time = api.Time.GetUtcNow(), User = caller.Name, From = ClientOf(http),
+            Namespace = !isAnonymous && IsInCallersNamespace(caller, permission) ? caller.Namespace : "",
+            Action = permission?.ToString() ?? "",
+            Target = Sanitize(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
+            Request = Sanitize($"{http.Request.Method} {path}"),
+            Result = result, Status = result == AuditEntry.Aborted ? 0 : status,
+        };
     }
 
     private TokenBucket FailureBucketOf(Caller caller) => _failures.GetOrAdd(
@@ -144,7 +146,8 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     {
         { Kind: "web-ui-file" } => false, // the sign-in form is the response to a 401
         _ when result == AuditEntry.Denied => true,
-        null or { Kind: "command" } or { Verb: Verb.Plan } => false, // a command's own requests are recorded
+        // Previews change nothing. A web UI command sends API requests of its own, which are recorded.
+        null or { Kind: "command" } or { Verb: Verb.Plan } => false,
         { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(http.Request.Method) =>
             result != AuditEntry.Ok, // without an upgrade, these routes only name the task
         { Verb: Verb.Read, Kind: var kind } => kind is "join-token" or "encryption-key" or "container-file",

@@ -14,10 +14,7 @@ using Orchestrator.Manager.Api.Scheduling;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>
-/// <c>POST /containers/create</c> on a cluster: query the engines, reserve a node in the Raft log, supply the image
-/// and the volumes, and create the container.
-/// </summary>
+/// <summary><c>POST /containers/create</c> on a cluster: reserves a node through Raft, and creates it there.</summary>
 internal sealed class ContainerCreation(HttpContext http, ApiContext context, EngineView view, ContainerRequest request)
 {
     /// <summary>An attempt fails only when another manager has placed a container.</summary>
@@ -50,6 +47,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         ClusterFormat.Require(_manager, Formats.Standalones, "standalone containers");
         var before = _manager.Store.Current;
         ImagePolicy.Require(before, request.Image);
+        // A survey lists one engine's containers, volumes and networks, and its copy of the image.
         var surveys = await view.CallAllAsync(
             engine => NodeSurvey.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
         var now = _manager.Time.GetUtcNow();
@@ -59,7 +57,13 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         await Task.WhenAll(corrections.Select(change => _manager.ProposeAsync([change], ct)));
         var source = ImageCopies.Newest(surveys.Found.Select(survey => (survey.Engine, survey.Value.Image)))
             ?? throw surveys.NotFound($"No such image: {request.Image}");
-        var engine = view.Of(await ReserveAsync(surveys, ct))!;
+        var target = view.Of(await ReserveAsync(surveys, ct))!;
+        return await CreateOnAsync(target, source, surveys, ct);
+    }
+
+    private async Task<JsonNode> CreateOnAsync(
+        NodeEngine engine, EngineImage source, EngineResults<NodeSurvey> surveys, CancellationToken ct)
+    {
         var mayExist = false;
         try
         {

@@ -17,7 +17,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
 
     public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>The highest minimum API version of any engine, that of Engine 29.0.</summary>
+    /// <summary>Every engine accepts this minor API version: it is the highest minimum, that of Engine 29.0.</summary>
     private const int AcceptedByAll = 44;
 
     /// <summary>For swarmnet's own calls. Forwarded calls last as long as their client waits.</summary>
@@ -42,7 +42,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
 
     public string Name => Node?.Description.Hostname ?? "this host";
 
-    /// <summary>The engine failed a ping with a long timeout, and has not responded to a ping since.</summary>
+    /// <summary>The engine failed a ping with a longer timeout than a listing's, and every ping since.</summary>
     public bool IsUnresponsive { get; private set; }
 
     /// <summary>The result of the last network listing.</summary>

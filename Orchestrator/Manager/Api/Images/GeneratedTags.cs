@@ -9,8 +9,8 @@ namespace Orchestrator.Manager.Api.Images;
 
 /// <summary>
 /// Resolves <c>STACK_SERVICE:latest</c>, the tag generated for a stack's build, which is pushed to the nodes and not to
-/// a registry. Version 0.3 shared this tag across the cluster. Later versions store the build under a private name with
-/// the namespace as a prefix (<see cref="PrivateImages"/>), but scripts still use the shared tag. Pure.
+/// a registry. In version 0.3, all namespaces share this tag. Later versions prefix it with the namespace (the private
+/// name, see <see cref="PrivateImages"/>), but scripts still use the shared tag, so it can mean either image. Pure.
 /// </summary>
 internal static class GeneratedTags
 {
@@ -39,10 +39,10 @@ internal static class GeneratedTags
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         var builds = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var image in spec.Template.AllImages())
+        var newImages = spec.Template.AllImages().Where(image => stored?.Template.AllImages().Contains(image) != true);
+        foreach (var image in newImages)
         {
-            if (!ImageName.TryParse(image, out var name) || PrivateBuildFor(state, name) is not { } build
-                || stored?.Template.AllImages().Contains(image) == true)
+            if (!ImageName.TryParse(image, out var name) || PrivateBuildFor(state, name) is not { } build)
                 continue;
             if (HasHostOrApiAccess(state, spec) && !IsFromTrustedAuthor(state, build))
                 throw ApiException.Conflict($"image {name.WithoutDigest.Text} is a build of this namespace, which "
@@ -77,11 +77,12 @@ internal static class GeneratedTags
     }
 
     /// <summary>This cannot shadow a registry's image: Docker Hub's official names have no underscore.</summary>
-    /// <param name="ns">the stored name</param>
+    /// <param name="ns">the namespace in its stored form: empty for the default one</param>
     /// <returns>null if the name does not have the form of a generated tag</returns>
     public static ImageName? PrivateNameOf(string ns, ImageName name)
     {
-        if (!name.Name.Contains('_', StringComparison.Ordinal) || name.Tag is not ("" or "latest"))
+        var looksGenerated = name.Name.Contains('_', StringComparison.Ordinal) && name.Tag is "" or "latest";
+        if (!looksGenerated)
             return null;
         var tag = PushedReference.TagOf(name);
         if (tag.Contains('/', StringComparison.Ordinal) || PrivateImages.OwnerOf(tag) is not null)

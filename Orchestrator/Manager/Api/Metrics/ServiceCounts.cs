@@ -3,7 +3,6 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>Task counts of a service, shared by several gauges.</summary>
 /// <param name="Desired">null for a job, whose completed tasks must not look missing</param>
 /// <param name="Running">null for a job</param>
 /// <param name="Failures">the highest number of consecutive failures of any task</param>

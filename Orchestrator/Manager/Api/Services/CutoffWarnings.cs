@@ -4,7 +4,7 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Warns about cutoffs: references to another service that an update or removal breaks. Pure.</summary>
+/// <summary>Warns about references to another service that an update or removal breaks. Pure.</summary>
 internal static class CutoffWarnings
 {
     private const int MaxListed = 10;

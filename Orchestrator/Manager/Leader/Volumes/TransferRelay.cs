@@ -5,7 +5,6 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Leader.Volumes;
 
-/// <summary>One node's end of a transfer.</summary>
 internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request);
 
 /// <summary>
@@ -66,7 +65,7 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     private async Task RunStepsAsync(Peer sender, Peer receiver)
     {
-        var sizeFrame = await RelayAsync(sender, receiver);
+        var sizeFrame = await RelayAsync(sender, receiver); // the first step only measures the volumes
         Change(status => status with { TotalBytes = status.Bytes, Bytes = 0 });
         while (!_lifetime.IsCancellationRequested)
         {

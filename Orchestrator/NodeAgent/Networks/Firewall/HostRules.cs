@@ -11,16 +11,16 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// hooks, so no packet sees a partial set.
 /// </summary>
 /// <remarks>
-/// The chain <c>up</c> applies DNAT to incoming (<c>arrive</c>) and local (<c>own</c>) packets; <c>leave</c> does SNAT.
-/// <c>late</c> drops a client's late or out-of-window packet: it is not translated (see <see cref="RouterRules"/>), so
-/// the host would respond with a reset. It also drops external packets to a loopback address, which NAT (the engine's
-/// too) would translate before the kernel checks it. <c>onward</c> drops those that are addressed to the router itself.
-/// <para>Firewalls such as ufw-docker recognize traffic to containers by its private destination, but the router's
-/// addresses are not private. So <c>alias</c> moves the destination to the end of Docker's default subnet just before
-/// iptables' <c>FORWARD</c> chain, and <c>unalias</c> restores it just after. Routing and conntrack never see the
-/// alias.</para>
-/// <para>A task must not send a frame of the routers' own VXLAN network, which would enter any cluster network. The
-/// chain <c>frames</c> recognizes one by its header, whatever the port.</para>
+/// <para><c>arrive</c> (prerouting) and <c>own</c> (output) jump to <c>up</c>, the DNAT; <c>leave</c> is the SNAT.
+/// The sets with the ports are described at <see cref="Text"/>.</para>
+/// <para><c>late</c> drops invalid (late or out-of-window) packets: they skip NAT (see <see cref="RouterRules"/>), so
+/// the host would send a reset. It also drops external packets to a loopback address, which NAT (Docker's too) would
+/// translate before the kernel checks it. <c>onward</c> (forward) drops connections to the router itself.</para>
+/// <para><c>alias</c> moves the destination into Docker's default subnet just before iptables' <c>FORWARD</c> chain,
+/// and <c>unalias</c> restores it just after; routing and conntrack never see this. Firewalls such as ufw-docker
+/// recognize traffic to containers by its private destination, and the router's addresses are not private.</para>
+/// <para><c>frames</c> drops packets with the routers' own VXLAN header, whatever the port: a task could use them to
+/// enter any cluster network.</para>
 /// </remarks>
 internal static class HostRules
 {
@@ -119,9 +119,9 @@ internal static class HostRules
                 + $"snat {ip} to {range.TrustedSource}\n");
     }
 
-    /// <param name="everywhere">ports that are sent to the router on every address of the host</param>
-    /// <param name="single">ports that are published on one address</param>
-    /// <param name="excepted">addresses at which a program on the host already uses a port</param>
+    /// <param name="everywhere">ports published on every host address: the set <c>ports</c></param>
+    /// <param name="single">ports published on one address: <c>single4/6</c>, with DNAT targets in <c>at4/6</c></param>
+    /// <param name="excepted">addresses at which a host program already uses the port: <c>except4/6</c></param>
     /// <param name="hasNamespaces">tasks outside the default namespace run here</param>
     internal static string Text(
         IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> excepted,

@@ -13,9 +13,9 @@ internal static class FrameAddresses
     internal const string Table = "netdev sn_frames";
 
     /// <summary>
-    /// For <c>nft -f</c>. <c>@ll,64,16</c> is the middle of the source, which becomes
-    /// <see cref="OverlayAddresses.ClientMac"/> or <see cref="OverlayAddresses.CallerMac"/>. Clearing the mark lets the
-    /// frame pass <see cref="Redirect"/>, and keeps it from matching the host's routing rules, such as Tailscale's.
+    /// For <c>nft -f</c>. Marks 0x10000 (an external client) and 0x80000 (a task that calls a published port) set bytes
+    /// 3 and 4 of the source MAC (<c>@ll,64,16</c>): see <see cref="OverlayAddresses.ClientMac"/>. Clearing the mark
+    /// lets the frame pass <see cref="Redirect"/> and the host's routing rules, such as Tailscale's, without a match.
     /// </summary>
     internal const string Rules = $$"""
         add table {{Table}}

@@ -38,7 +38,9 @@ internal static class UnusedImages
             var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(neededNames.Contains)
                 || (ImageName.IsImmutable(name) && neededNames.Contains(name))
                 || group.Any(entry => entry.CopyOf is { } original && neededNames.Contains(original));
-            if (isNeededByName || neededIds.Any(prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal)))
+            var isNeededById = neededIds.Any(
+                prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal));
+            if (isNeededByName || isNeededById)
                 continue;
             if (NamesToRemove([.. group], tags, tracked) is { IsEmpty: false } removable)
                 yield return new UnusedImage([.. group], removable);
@@ -51,7 +53,8 @@ internal static class UnusedImages
         var (name, id) = (entries[0].Name, entries[0].Id);
         if (entries[0].Pushed.Length > 0) // of a pushed image, remove only the tags that swarmnet set
             return [.. entries.Where(entry => entry.OwnsTag).Select(entry => entry.Tag).Append(name).Intersect(tags)];
-        if (tags.Any(tag => !tracked.Any(entry => entry.Id == id && (entry.Name == tag || entry.Tag == tag))))
+        var ownTags = tracked.Where(entry => entry.Id == id).SelectMany(entry => new[] { entry.Name, entry.Tag });
+        if (tags.Except(ownTags).Any())
             return []; // the host has tagged the pulled image for its own use
         if (ImageName.IsImmutable(name) || tags.Contains(name))
             return [name];

@@ -3,10 +3,7 @@ using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// The named volumes of a host without Docker. Each is a directory with the file <c>id</c> and the data in
-/// <c>_data</c>. It exists only while <c>_data</c> does, so that a crash leaves no partial volume.
-/// </summary>
+/// <summary>The named volumes of a host without Docker: directories with a file <c>id</c> and <c>_data</c>.</summary>
 internal sealed class ProcessVolumes(string root, TimeProvider time)
 {
     private const int MaxNameLength = 255;
@@ -82,7 +79,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
                 return found;
             Directory.CreateDirectory(root, OwnerOnly);
             DurableFile.FlushDirectory(Path.GetDirectoryName(root)!);
-            // The data directory makes it a volume, so it comes last.
+            // The data directory makes it a volume. It comes last, so that a crash leaves no partial volume.
             Directory.CreateDirectory(path, OwnerOnly);
             DurableFile.Replace(Path.Combine(path, IdFile), Encoding.UTF8.GetBytes(id));
             CreateData(DataOf(name));

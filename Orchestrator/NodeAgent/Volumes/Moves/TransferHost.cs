@@ -28,7 +28,8 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
     {
         if (Runtime is DockerRuntime docker)
             foreach (var image in request.Images)
-                await new ImageFetcher(docker.Client, Clock, docker.Images as ImageStore).FetchAsync(StubTaskFor(image), ct);
+                await new ImageFetcher(docker.Client, Clock, docker.Images as ImageStore)
+                    .FetchAsync(StubTaskFor(image), ct);
         var directories = new List<string>();
         foreach (var volume in request.Volumes)
         {

@@ -29,15 +29,12 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     public const string Label = "com.swarmnet.import";
 
     /// <summary>
-    /// A constraint that no node meets, and so stops ("holds") the service. Unlike scaling to zero, it also stops
-    /// global services, and keeps the stopped containers with their logs and anonymous volumes.
+    /// A placement constraint that no node meets, which stops the service. Unlike scaling to zero, it also stops global
+    /// services, and keeps the stopped containers with their logs and anonymous volumes.
     /// </summary>
     public const string Hold = "node.id==swarmnet-import";
 
-    /// <summary>
-    /// Identifies the command that may change the service: the version of the service that its plan was made for. Of
-    /// the commands that read one version, only the first can store it.
-    /// </summary>
+    /// <summary>Fences concurrent commands: the service version read by the one that stored its plan first.</summary>
     public ulong? Owner { get; init; }
 
     /// <summary>The number of tasks that ran before the cutover.</summary>
@@ -49,7 +46,6 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     /// <summary>Ids of the swarmnet services that a rollback removes, to find their tasks afterwards.</summary>
     public ImmutableArray<string> Removed { get; init; } = [];
 
-    /// <summary>Swarm's containers have ended, and swarmnet has recorded which node has each volume.</summary>
     public bool HasLeftSwarm => Phase is CutoverPhase.Switching or CutoverPhase.Moved;
 
     public static CutoverRecord Begin(JsonObject original, string cluster) => new(

@@ -6,9 +6,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// How earlier deployments provided a stack's project paths (mount sources relative to the Compose file): as a volume,
-/// a bind mount, or an upload (a secret with the local files). A binding records the node with a bind mount's data.
-/// A <c>name</c> parameter is a path's relative form, such as <c>./data</c>; <see cref="PathNames"/> encodes it.
+/// How a deployed stack provides its project paths (mount sources relative to the Compose file): as a volume, an upload
+/// (a secret that holds the local files), or a bind mount, whose node is recorded in <see cref="Bindings"/>.
+/// A <c>name</c> is a project path, such as <c>./data</c>; <see cref="PathNames"/> derives object names from it.
 /// </summary>
 internal sealed class DeployedPaths(
     string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
@@ -73,7 +73,6 @@ internal sealed class DeployedPaths(
 
     public bool IsMounted(string volume) => _mounted.Contains(volume);
 
-    /// <returns>the names of services</returns>
     public IEnumerable<string?> WritersOf(string volume) => services
         .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
 
@@ -97,40 +96,45 @@ internal sealed class DeployedPaths(
             .Where(path => names.Any(name => PathNames.Overlap(name, path))),
     ];
 
-    /// <summary>
-    /// The deployed bind mounts that correspond to the plan's project paths. Releases before 0.4 and Docker's client
-    /// store only the absolute path, so it is matched by its suffix.
-    /// </summary>
+    /// <summary>The deployed bind mounts that correspond to the plan's project paths.</summary>
     public IEnumerable<BoundPathDto> BindMounts(StackPlan plan)
     {
-        var wanted = plan.Services.SelectMany(service => service.Spec.Mounts(), (service, mount) => (service, mount))
-            .ToLookup(pair => pair.mount.Source, pair => (pair.service.Spec.Name, pair.mount.Target));
+        var sources = plan.Services.SelectMany(service => service.Spec.Mounts())
+            .Select(mount => mount.Source).ToHashSet();
         return
             from spec in services
             from mount in spec.Mounts()
             where mount is { Type: "bind", Source: not null }
-            let name = wanted.Contains(mount.Source)
+            let name = sources.Contains(mount.Source)
                 ? plan.ProjectPaths.GetValueOrDefault(mount.Source!)
-                : MatchBySuffix(spec, mount)
+                : MatchBySuffix(plan, spec.Name, mount)
             where name is not null
             select new BoundPathDto
             {
                 Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = name, Writable = !mount.ReadOnly,
             };
-
-        // The file may now mount a subfolder or a parent. Prefer the same mount, then the longest matching suffix.
-        string? MatchBySuffix(ServiceSpecDto spec, MountDto mount) => (
-            from path in plan.ProjectPaths
-            let inside = wanted[path.Key].Where(use => use.Name == spec.Name)
-                .Select(use => PathNames.Within(use.Target!, mount.Target!)).OfType<string>()
-            from name in PathNames.WithParents(path.Value).Union(inside.Select(rest => Path.Join(path.Value, rest)))
-            let suffix = SuffixOf(name)
-            let isSameMount = name == path.Value && wanted[path.Key].Contains((spec.Name, mount.Target))
-            where mount.Source!.TrimEnd('/').EndsWith(suffix, StringComparison.Ordinal)
-            where isSameMount || suffix.Length > 0
-            orderby isSameMount descending, suffix.Length descending
-            select name).FirstOrDefault();
     }
+
+    /// <summary>Releases before 0.4 and Docker's client store only the absolute path, so its end is compared.</summary>
+    private static string? MatchBySuffix(StackPlan plan, string? service, MountDto deployed) => (
+        from path in plan.ProjectPaths
+        let targets = PlannedTargets(plan, service, path.Key)
+        from name in PathWithRelatives(path.Value, targets, deployed.Target!)
+        let suffix = SuffixOf(name)
+        let isSameMount = name == path.Value && targets.Contains(deployed.Target!)
+        where deployed.Source!.TrimEnd('/').EndsWith(suffix, StringComparison.Ordinal)
+        where isSameMount || suffix.Length > 0 // an empty suffix would match every path
+        orderby isSameMount descending, suffix.Length descending
+        select name).FirstOrDefault();
+
+    private static List<string> PlannedTargets(StackPlan plan, string? service, string source) =>
+        [.. plan.Services.Where(item => item.Spec.Name == service).SelectMany(item => item.Spec.Mounts())
+            .Where(mount => mount.Source == source).Select(mount => mount.Target!)];
+
+    /// <summary>The deployed mount may be a parent or a subfolder of the path that the file mounts now.</summary>
+    private static IEnumerable<string> PathWithRelatives(string path, List<string> targets, string deployedTarget) =>
+        PathNames.WithParents(path).Union(targets.Select(target => PathNames.Within(target, deployedTarget))
+            .OfType<string>().Select(subfolder => Path.Join(path, subfolder)));
 
     /// <summary><c>./../app/data</c> becomes <c>/app/data</c>.</summary>
     private static string SuffixOf(string name) =>

@@ -42,10 +42,7 @@ internal sealed record SpecReview(string Kind, string Namespace, string Name, Js
         ["oldSpec"] = OldSpec?.DeepClone(),
     }.ToJsonString();
 
-    /// <summary>
-    /// Refers to networks, secrets and configs by name only. A stack's preview, in which they have no ids yet, thus
-    /// gives the same document as its deployment.
-    /// </summary>
+    /// <summary>Uses names, not IDs, so that a stack's preview (with no IDs yet) matches its deployment.</summary>
     private static JsonNode Write(StateSnapshot state, ServiceSpec spec)
     {
         var dto = ServiceSpecMapper.Write(SpecDefaults.Insert(spec with

@@ -6,10 +6,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
-/// <summary>
-/// The immutable lookup tables for one <see cref="ProxyConfig"/>. Connections, counters and limits live in the
-/// <see cref="Upstream"/> objects, which the next table reuses.
-/// </summary>
+/// <summary>Immutable proxy lookups. Connections, counters and limits live in upstreams, which tables share.</summary>
 internal sealed class ProxyTable
 {
     /// <summary>The next table reuses these, with their caches of verified passwords.</summary>
@@ -56,7 +53,6 @@ internal sealed class ProxyTable
 
     public TaskClients Clients { get; }
 
-    /// <inheritdoc cref="ProxyConfig.SourceAddress"/>
     public IPAddress? Source { get; }
 
     public string AcmeThumbprint { get; }
@@ -67,6 +63,7 @@ internal sealed class ProxyTable
 
     public Dictionary<IPAddress, Upstream> ByVirtualAddress { get; } = [];
 
+    /// <summary>An alias is the address and port of a service name, like a port of a Kubernetes Service.</summary>
     public Dictionary<IPEndPoint, MeshAliasTarget> ByAlias { get; } = [];
 
     public Dictionary<IPAddress, ProxyCaller> Callers { get; } = [];
