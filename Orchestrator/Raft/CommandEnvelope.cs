@@ -11,7 +11,6 @@ internal readonly record struct CommandEnvelope
 {
     public const int HeaderSize = 51;
 
-    /// <summary>Never used by MessagePack.</summary>
     public const byte Mark = 0xC1;
 
     /// <summary>A <see cref="FenceTerm"/> that matches no entry, so the command has no effect.</summary>

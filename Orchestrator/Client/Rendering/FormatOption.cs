@@ -6,7 +6,6 @@ namespace Orchestrator.Client.Rendering;
 /// <summary>Parses and renders --format templates. Errors point at their position.</summary>
 internal static class FormatOption
 {
-    /// <exception cref="CliException">the template is invalid</exception>
     public static TextTemplate Parse(string format)
     {
         var text = Unescape(format);

@@ -46,12 +46,10 @@ public sealed record LostVolumeDto
     public bool Needed { get; set; }
 }
 
-/// <summary>The data that the removal of a node leaves on its host, in all namespaces that the caller may read.
-/// </summary>
+/// <summary>The data that removing a node leaves on its host, in all namespaces that the caller may read.</summary>
 public sealed record NodeRemovalDto
 {
-    /// <summary>The volumes with a current copy on the node; as <c>blue/data</c> outside the request's namespace.
-    /// </summary>
+    /// <summary>Volumes with current data on the node; as <c>blue/data</c> outside the request's namespace.</summary>
     public IReadOnlyList<string> Volumes { get; set; } = [];
 
     /// <summary>The effects on the tasks that use these volumes.</summary>

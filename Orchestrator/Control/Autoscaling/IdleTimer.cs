@@ -48,14 +48,15 @@ public sealed class IdleTimer
             _idleSince = null;
         else if (!isContinuous || _idleSince is null)
             _idleSince = now;
-        // In a large cluster, the next report may take longer than the idle time.
-        var isIdle = now - _idleSince is { } idle
-            && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
-        if (!isIdle && state.ReplicasOf(service) > 0)
+        if (!IsIdleLongEnough(service, usage, now) && state.ReplicasOf(service) > 0)
             return TrafficDemand.None; // neither scale to zero nor activate
         // A proxy of version 0.2 or earlier would not queue the requests for a service without tasks.
         return HasOlderProxy(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
     }
+
+    /// <summary>Also waits for two usage reports: in a large cluster, one may take longer than the idle time.</summary>
+    private bool IsIdleLongEnough(Service service, UsageSnapshot usage, DateTimeOffset now) =>
+        now - _idleSince is { } idle && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
 
     private static bool HasOlderProxy(StateSnapshot state) => OlderProxies.GetValue(
         state.Nodes, static nodes => new(nodes.Values.Any(ActivationOptions.CannotHold))).Value;

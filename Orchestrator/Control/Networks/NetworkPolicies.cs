@@ -43,6 +43,7 @@ public static class NetworkPolicies
         if (name.IsNone || name.IsAnyone)
             return [];
         var ns = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
+        // Without a namespace, a service of the callee's own stack takes precedence.
         return name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)
             && Named(state.Unscoped, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack
             ? inStack
@@ -56,12 +57,12 @@ public static class NetworkPolicies
             : [];
 
     private static bool CallersDiffer(StateSnapshot before, StateSnapshot after) =>
-        before.ByService.Count != after.ByService.Count
+        before.ByService.Count != after.ByService.Count // also counts removed services that still have revisions
         || MapDifference.Between(before.Services, after.Services).Any(change => change.Before is not { } old
             || change.After is not { } next || old.Spec.Name != next.Spec.Name
             || ServiceOptions.NetworkFrom.TextIn(old.Spec) != ServiceOptions.NetworkFrom.TextIn(next.Spec));
 
-    /// <returns>the newest revision of each such service</returns>
+    /// <returns>the newest revision of the service with this name, and of each removed service that had it</returns>
     private static ImmutableArray<ServiceRevision> Named(StateSnapshot state, string ns, string name)
     {
         var removed = state.ByService.Count > state.Services.Count

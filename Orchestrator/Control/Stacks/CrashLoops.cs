@@ -28,19 +28,19 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         var reason = CrashesOf(task) == 1
             ? $"a task has crashed, and has not recovered yet{error}"
             : $"its tasks have crashed {CrashesOf(task)} times in a row{error}";
-        // Kubernetes workloads and containers that restart in place fail only at the progress deadline.
         if (WorkloadUpdates.AppliesTo(spec) || task.Status.Restarts > 0)
-        {
-            var deadline = since + ServiceOptions.UpdateDeadline.Of(spec);
-            return deadline <= context.Now && !task.Status.IsServing
-                ? new(RolloutStage.Failed, reason)
-                : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
-        }
+            return StatusByDeadline(task, since + ServiceOptions.UpdateDeadline.Of(spec), reason);
         var lastRunStart = crashedTask?.Restart?.NotBefore ?? task.Meta.CreatedAt;
         var isLoop = CrashesOf(task) >= Restarts.CrashLoop && lastRunStart >= since
             && !services.Any(other => other != rollout && ReadyAt(other, spec) > lastRunStart);
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
+
+    /// <summary>Kubernetes workloads and containers that restart in place fail only at the progress deadline.</summary>
+    private RolloutStatus StatusByDeadline(ServiceTask task, DateTimeOffset deadline, string reason) =>
+        deadline <= context.Now && !task.Status.IsServing
+            ? new(RolloutStage.Failed, reason)
+            : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
 
     private static int CrashesOf(ServiceTask task) => Math.Max(task.Status.Restarts, task.Restart?.Failures ?? 0);
 

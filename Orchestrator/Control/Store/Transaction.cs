@@ -27,7 +27,7 @@ public sealed record Transaction
     public static Transaction Of(params ReadOnlySpan<Change> changes) => new() { Changes = [.. changes] };
 
     /// <summary>Joins transactions that a scratch copy of the state has accepted one after another.</summary>
-    /// <param name="start">the index of the state before the first one</param>
+    /// <param name="start">the index before the first one; later versions exist only in the scratch copy</param>
     public static Transaction Join(IEnumerable<Transaction> steps, ulong start) => new()
     {
         Format = Formats.Version05,

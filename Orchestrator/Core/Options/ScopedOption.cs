@@ -19,33 +19,32 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
     public override string ToString() =>
         Text is null ? $"{Route} {Negation}{NameOf(Option)}" : $"{Route} {NameOf(Option)}={Text}";
 
-    internal static OptionType<ImmutableArray<ScopedOption>> ListType(int max)
-    {
-        return new("'route option'", Parse)
+    internal static OptionType<ImmutableArray<ScopedOption>> ListType(int max) =>
+        new("'route option'", text => ParseList(text, max))
         {
             Empty = [],
             FlagKind = FlagKind.EditableList,
             AllowsCommas = true,
             ItemKey = item => Split(item)?.Key ?? item,
-            Normalize = text =>
-                Parse(text).Expected is { } expected ? throw new FormatException($"expected {expected}") : text,
+            Normalize = text => ParseList(text, max).Expected is { } expected
+                ? throw new FormatException($"expected {expected}")
+                : text,
         };
 
-        ParsedValue<ImmutableArray<ScopedOption>> Parse(string text)
-        {
-            var lines = OptionTypes.SplitItems(text, allowsCommas: true);
-            if (lines.Length > max)
-                return new([], $"at most {max} items");
-            ImmutableArray<ScopedOption> items = [.. lines.Select(Split).OfType<ScopedOption>()];
-            if (items.IsEmpty || items.Length < lines.Length)
-                return new([], "'[HOST][/PATH] OPTION=VALUE' or '[HOST][/PATH] no-OPTION' on each line, with one of "
-                    + $"the options {string.Join(", ", RouteOptions.PerRoute.Select(NameOf))}");
-            foreach (var item in items)
-                if (item.Option.Validate(item.Text) is { } error)
-                    return new([], $"a valid value for {item.Route} ({error})");
-            var duplicate = items.CountBy(item => item.Key).FirstOrDefault(key => key.Value > 1).Key;
-            return duplicate is null ? new(items) : new([], $"only one line for '{duplicate}'");
-        }
+    private static ParsedValue<ImmutableArray<ScopedOption>> ParseList(string text, int max)
+    {
+        var lines = OptionTypes.SplitItems(text, allowsCommas: true);
+        if (lines.Length > max)
+            return new([], $"at most {max} items");
+        ImmutableArray<ScopedOption> items = [.. lines.Select(Split).OfType<ScopedOption>()];
+        if (items.IsEmpty || items.Length < lines.Length)
+            return new([], "'[HOST][/PATH] OPTION=VALUE' or '[HOST][/PATH] no-OPTION' on each line, with one of "
+                + $"the options {string.Join(", ", RouteOptions.PerRoute.Select(NameOf))}");
+        foreach (var item in items)
+            if (item.Option.Validate(item.Text) is { } error)
+                return new([], $"a valid value for {item.Route} ({error})");
+        var duplicate = items.CountBy(item => item.Key).FirstOrDefault(key => key.Value > 1).Key;
+        return duplicate is null ? new(items) : new([], $"only one line for '{duplicate}'");
     }
 
     private static string NameOf(ServiceOption option) => option.Flag[FlagPrefix.Length..];

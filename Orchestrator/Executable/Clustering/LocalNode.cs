@@ -23,14 +23,15 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>This host's cluster membership: none, worker or manager. Commands that change it are serialized.</summary>
+/// <summary>
+/// Implements <c>docker swarm init</c>, <c>join</c>, <c>leave</c> and <c>unlock</c> for this host, one at a time. Its
+/// membership is none, worker or manager. "Locked" means that autolock has encrypted its files, and it awaits the key.
+/// </summary>
 internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 {
     /// <summary>How long daemon shutdown waits for a cancelled command.</summary>
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(2);
-
     private static readonly TimeSpan RemovalRetryDelay = TimeSpan.FromSeconds(10);
-
     private static readonly TimeSpan FencePollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly HostContext _context;
@@ -54,7 +55,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
     private string? _joinKey;
 
-    /// <summary>The membership that waits for the unlock key. <see cref="HostContext.Seal"/> is autolock.</summary>
+    /// <summary>The stored membership while locked. <see cref="HostContext.Seal"/> is the autolock cipher.</summary>
     private volatile StoredNode? _locked;
 
     public LocalNode(HostContext context)
@@ -238,15 +239,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         await RunWithRollbackAsync(async undo =>
         {
-            using var former = _rejoin.LoadExpired();
-            _joinKey ??= _context.Ids.Next();
-            var host = new JoiningHost(_context.Options.Hostname, command.Availability, _joinKey)
-            {
-                Former = former,
-            };
-            var joined = await ClusterJoin.RunAsync(command, host, _context, ct);
-            _joinKey = null;
-            _identities.Save(joined);
+            using var former = _rejoin.LoadExpired(); // lets a worker with an expired certificate keep its node ID
+            var joined = await RequestCertificateAsync(command, former, ct);
             var state = new StoredNode
             {
                 NodeId = joined.NodeId.Value,
@@ -258,7 +252,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             };
             var identity = new LiveIdentity(joined);
             var rollback = new JoinRollback(identity, command.RemoteAddresses, _context, _logger);
-            if (joined.NodeId != former?.NodeId)
+            if (joined.NodeId != former?.NodeId) // a failed join removes only a node that it has created
                 undo.Add(rollback);
             var known = await managers(identity);
             state.Managers = [.. known];
@@ -266,7 +260,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             if (joined.Role == NodeRole.Manager)
             {
                 (state, manager) = await _roles.StartManagerAsync(state, identity, command.RemoteAddresses, ct);
-                state.Managers = [.. known];
+                state.Managers = [.. known]; // the new state has only the command's addresses
                 rollback.Manager = manager;
                 await manager.Replica.JoinAsync(ct);
             }
@@ -276,6 +270,17 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             LogJoined(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
         });
+    }
+
+    private async Task<NodeIdentity> RequestCertificateAsync(
+        JoinCommand command, NodeIdentity? former, CancellationToken ct)
+    {
+        _joinKey ??= _context.Ids.Next();
+        var host = new JoiningHost(_context.Options.Hostname, command.Availability, _joinKey) { Former = former };
+        var joined = await ClusterJoin.RunAsync(command, host, _context, ct);
+        _joinKey = null;
+        _identities.Save(joined);
+        return joined;
     }
 
     /// <remarks>Runs to completion even if the client disconnects, so that a node never leaves partially.</remarks>
@@ -559,7 +564,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (_context.Options.JoinTokenFile is null)
             _stateFile.Remove();
         else
-            _stateFile.MarkLeft();
+            _stateFile.MarkLeft(); // or the daemon would join again with its token file
     }
 
     /// <summary>Removes networks left over from a membership that did not end cleanly.</summary>

@@ -8,7 +8,7 @@ namespace Orchestrator.Executable.Recovery;
 /// <summary>Builds the node changes for a cluster that recovers with a single manager.</summary>
 internal static class SoleManager
 {
-    /// <summary>Half of the largest log entry.</summary>
+    /// <summary>Limits the node records in the transaction to half of the largest Raft log entry.</summary>
     private const int MaxAwaitedBytes = 4 * 1024 * 1024;
 
     /// <summary>
@@ -21,7 +21,7 @@ internal static class SoleManager
         var nodes = FormerManagers(state, manager.Id)
             .Select(node => node with { Spec = node.Spec with { Role = NodeRole.Worker }, ManagerAddress = "" })
             .Append(manager);
-        var isRestore = state.Node(manager.Id) is null;
+        var isRestore = state.Node(manager.Id) is null; // from a backup, as opposed to --force-new-cluster
         // A node may have volumes that the backup lacks, so tasks with volumes wait until it has reported them.
         if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.MarkUnreported);

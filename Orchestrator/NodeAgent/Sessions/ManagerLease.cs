@@ -22,8 +22,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
     private HostUptime? _lastRequest;
     private bool _isNeeded;
 
-    /// <summary>Sets whether renewals are needed, which is while the node has an exclusive task.</summary>
-    /// <returns>whether they have just become needed</returns>
+    /// <summary>Renewals are needed while the node has an exclusive task. True if that has just begun.</summary>
     public bool SetNeeded(bool isNeeded)
     {
         lock (_lock)

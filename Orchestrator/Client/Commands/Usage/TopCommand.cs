@@ -56,16 +56,11 @@ internal static class TopCommand
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
         var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
         var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(run, ct) : NamespaceView.Only(run));
-        var before = subject == Traffic ? null : await usage.ReadAsync(ct);
+        var before = subject == Traffic ? null : await usage.ReadAsync(ct); // traffic comes as rates already
         for (var hasPrinted = false; ; hasPrinted = true)
         {
             var pause = Task.Delay(SampleInterval, run.Context.Clock, ct);
-            var traffic = subject switch
-            {
-                Traffic => await ReadAsync(() => usage.ReadTrafficAsync(ct)),
-                Services => await ReadAsync(() => TrafficOrNoneAsync(usage, ct)),
-                _ => new TrafficDto(),
-            };
+            var traffic = await ReadAsync(() => TrafficOfAsync(subject, usage, ct));
             await pause;
             using var text = new StringWriter { NewLine = "\n" };
             if (before is null)
@@ -86,6 +81,7 @@ internal static class TopCommand
             }
             printer.Show(Crop(run, text.ToString()));
 
+            // Once there is output, a failed read is retried instead of ending the command.
             Task<T> ReadAsync<T>(Func<Task<T>> read) => hasPrinted
                 ? Poller.RetryAsync(run.Context.Clock, line => printer.Show(Crop(run, line)), read, ct)
                 : read();
@@ -104,9 +100,14 @@ internal static class TopCommand
         return subject;
     }
 
-    /// <summary>Versions before 0.3 have no such route.</summary>
-    private static async Task<TrafficDto> TrafficOrNoneAsync(ClusterUsage usage, CancellationToken ct) =>
-        await OptionalCall.TryAsync(() => usage.ReadTrafficAsync(ct), e => e.Status == 404) ?? new TrafficDto();
+    private static async Task<TrafficDto> TrafficOfAsync(string subject, ClusterUsage usage, CancellationToken ct) =>
+        subject switch
+        {
+            Traffic => await usage.ReadTrafficAsync(ct),
+            Services => // versions before 0.3 have no such route
+                await OptionalCall.TryAsync(() => usage.ReadTrafficAsync(ct), e => e.Status == 404) ?? new TrafficDto(),
+            _ => new TrafficDto(),
+        };
 
     /// <summary>The table has the columns for requests only if a service uses the proxy.</summary>
     private static ListView<UsageRow> UsageView(string subject, TrafficDto traffic)

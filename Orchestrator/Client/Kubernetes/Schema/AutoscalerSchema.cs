@@ -2,7 +2,8 @@ using static Orchestrator.Client.Kubernetes.Schema.FieldRule;
 
 namespace Orchestrator.Client.Kubernetes.Schema;
 
-/// <summary>The fields of a HorizontalPodAutoscaler, in all its versions.</summary>
+/// <summary>The fields of a HorizontalPodAutoscaler: translated (Use), ignored (Info) or warned about (Warn).</summary>
+/// <remarks>In a type, <c>!</c> means required, <c>[T]</c> a list, and <c>A|B</c> an enumeration.</remarks>
 internal static class AutoscalerSchema
 {
     private const string Beta = "autoscaling/v2beta1";

@@ -33,7 +33,8 @@ public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node
 public sealed record SkippedService(Service Service, string Why, bool IsTemporary);
 
 /// <param name="InProgress">the number of earlier moves still in progress</param>
-public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<SkippedService> SkippedServices, int InProgress)
+public sealed record RebalancePlan(
+    ImmutableArray<TaskMove> Moves, ImmutableArray<SkippedService> SkippedServices, int InProgress)
 {
     /// <summary>Still hot after all moves, hottest first. Empty unless a service has the usage strategy.</summary>
     public ImmutableArray<HotNode> HotNodes { get; init; } = [];
@@ -74,7 +75,8 @@ public static class Rebalancer
             .Count(task => task is { Eviction.IsGraceful: true, Desired: <= TaskState.Complete });
         var limit = scope.MaxMoves - inProgress;
         var run = new RebalancingRun(state, now, scope, usage);
-        if (!movable.Concat(skipped.Select(left => left.Service)).Any(service => RanksByUsage(service, state)))
+        var hasUsageStrategy = movable.Concat(skipped.Select(left => left.Service)).Any(s => RanksByUsage(s, state));
+        if (!hasUsageStrategy)
             return new(Moves(movable, run, null, limit), skipped.ToImmutable(), inProgress);
         run.PredictLoads();
         var byUsage = movable.Where(service => RanksByUsage(service, state)).ToDictionary(service => service.Id);

@@ -2,8 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Marks the container settings that contain secrets, so that the API can redact engine responses.</summary>
-/// <remarks>The agent stores it as a container label.</remarks>
+/// <summary>A container label that marks settings with secrets, so that the API can redact engine responses.</summary>
 public sealed record HiddenValues
 {
     public const string Label = "swarmnet.hidden";

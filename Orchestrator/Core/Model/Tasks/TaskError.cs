@@ -51,6 +51,6 @@ public enum MinReadyKind
     /// <summary>The leader stores the task as starting, because its agent is older than version 0.4.</summary>
     Leader = 2,
 
-    /// <summary>The task already serves, and the old task keeps running as a fallback.</summary>
+    /// <summary>The task already gets requests, but the old task keeps running until the period has ended.</summary>
     WithFallback = 3,
 }

@@ -23,7 +23,6 @@ public sealed class SortedMapBuilder<T>
     /// <summary>A snapshot of the values in key order.</summary>
     public IEnumerable<T> Values => ToImmutable().Values;
 
-    /// <exception cref="KeyNotFoundException">the key is absent</exception>
     public T this[string key]
     {
         get => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
@@ -39,7 +38,6 @@ public sealed class SortedMapBuilder<T>
 
     public T GetValueOrDefault(string key, T fallback) => TryGetValue(key, out var value) ? value : fallback;
 
-    /// <returns>whether the key was present</returns>
     public bool Remove(string key)
     {
         var sortKey = new SortKey(key);

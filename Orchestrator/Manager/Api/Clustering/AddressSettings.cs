@@ -10,7 +10,6 @@ internal static class AddressSettings
     private const uint FirstDataPort = 1024;
     private const uint LastDataPort = 49151;
 
-    /// <exception cref="ApiException">a value is invalid</exception>
     public static ClusterSpec Read(SwarmInitDto dto, ClusterSpec spec)
     {
         var pools = Wire.Strings(dto.DefaultAddrPool);

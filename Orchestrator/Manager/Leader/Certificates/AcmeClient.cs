@@ -22,8 +22,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
 
     public bool HasRenewalInfo => directory["renewalInfo"].Text.Length > 0;
 
-    public static async Task<AcmeJson> ReadDirectoryAsync(
-        AcmeConnection connection, string url, CancellationToken ct)
+    public static async Task<AcmeJson> ReadDirectoryAsync(AcmeConnection connection, string url, CancellationToken ct)
     {
         var directory = (await connection.GetAsync(url, ct)).Json;
         return directory["newOrder"].Text.Length > 0
@@ -31,8 +30,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
             : throw new AcmeException("the directory URL does not lead to an ACME directory") { IsTransient = true };
     }
 
-    /// <summary>Registers the key unless the account has a URL.</summary>
-    /// <returns>the account as the CA has it</returns>
+    /// <summary>Registers the key unless the account has a URL. Returns the account as the CA has it.</summary>
     public async Task<AcmeAccount> RegisterAsync(AcmeSettings settings, AcmeAccount account, CancellationToken ct)
     {
         _accountUrl = account.Url;
@@ -85,8 +83,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
         }
     }
 
-    /// <summary>Continues the order from whatever state it is in.</summary>
-    /// <returns>the chain as PEM</returns>
+    /// <summary>Continues the order from whatever state it is in. Returns the chain as PEM.</summary>
     public async Task<string> CompleteAsync(string host, AcmeOrder order, CancellationToken ct)
     {
         var (isAuthorized, isFinalized) = (false, false);

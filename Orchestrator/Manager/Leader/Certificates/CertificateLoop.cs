@@ -7,7 +7,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>Runs each <see cref="CertificatePlan"/> on the leader. A demand is the certificate a host needs.</summary>
+/// <summary>Issues and renews the certificates that services' domains require (demands), like cert-manager.</summary>
 internal sealed partial class CertificateLoop(CertificateContext context, ILogger logger)
 {
     /// <summary>Changes in one transaction; a row (one host's stored certificate) has at most about 60 KB.</summary>
@@ -18,8 +18,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(10);
 
-    private static readonly StoredKind[] InputKinds =
-        [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
+    private static readonly StoredKind[] InputKinds = [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
 
     private static readonly TableSet PlanTables =
         new(Table.Certificates, Table.AcmeAccounts, Table.InternalCas, Table.Namespaces);
@@ -66,6 +65,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         return new(sleep, NeedsStep, jobs.Running);
     }
 
+    /// <summary>Creates the ACME account or the internal CA on first use, and has that CA sign certificates.</summary>
     private IEnumerable<Change> KeysAndSignatures(StateSnapshot state, CertificatePlan plan)
     {
         var now = context.Now;

@@ -12,7 +12,7 @@ internal enum HookReason
     /// <summary>Tests whether the receiver accepts events other than the blocking one.</summary>
     Probe,
 
-    /// <summary>The oldest event of a deferred object, which is retried apart from the ordered delivery.</summary>
+    /// <summary>A retry from the retry queue: the oldest event of an object whose events are deferred.</summary>
     Aside,
 
     /// <summary>A user requested redelivery.</summary>
@@ -98,18 +98,13 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>Objects that can be deferred. Each adds about 130 bytes to every write of the webhook.</summary>
     private const int MaxDeferred = 1000;
 
-    /// <summary>From this count on, deferred events expire sooner, to make room for others.</summary>
+    /// <summary>From this count on, deferred events get <see cref="ShortRetryPeriod"/>, to make room.</summary>
     private const int ManyDeferred = MaxDeferred / 2;
 
-    /// <summary>
-    /// Attempts for one event before probing with others. One attempt suffices while objects are deferred, because
-    /// the receiver is then known to accept other events.
-    /// </summary>
+    /// <summary>Failed attempts of the blocking event before the first probe.</summary>
     private const int TriesBeforeProbe = 3;
 
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
-
-    /// <summary>Applies to deferred events from <see cref="ManyDeferred"/> on.</summary>
     private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromHours(1);
@@ -130,25 +125,29 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
             else
                 progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
         var isInBackoff = progress.Blocking?.NextAttempt > now;
-        if (!isInBackoff)
-        {
-            if (log.LastDropped.IsAfter(progress.Cursor))
-                return Send(progress, HookReason.Next, Gap());
-            foreach (var item in log.After(progress.Cursor))
-                if (IsDeferred(progress.Deferred, item) || !matches(item))
-                    progress = progress with { Cursor = item.Cursor };
-                else
-                    return Send(progress, HookReason.Next, item);
-            progress = progress with { Blocking = null };
-        }
-        else if (probing.NextTry <= now && ProbeOf(progress, probing.Tries) is { } other)
-        {
-            if (probing.FollowsRejection)
-                return Send(progress, HookReason.Probe, other);
-            if (!probing.IsThrottled) // retry early, because a probe needs a fresh rejection
-                return Send(progress, HookReason.Next, log.Find(progress.Blocking!.Cursor)!);
-        }
-        return NextDeferred(progress, isInBackoff && probing.NextTry > now ? probing.NextTry : null, now);
+        return isInBackoff ? NextDuringBackoff(progress, probing, now) : NextInOrder(progress, now);
+    }
+
+    private HookStep NextInOrder(HookProgress progress, DateTimeOffset now)
+    {
+        if (log.LastDropped.IsAfter(progress.Cursor))
+            return Send(progress, HookReason.Next, Gap());
+        foreach (var item in log.After(progress.Cursor))
+            if (IsDeferred(progress.Deferred, item) || !matches(item))
+                progress = progress with { Cursor = item.Cursor };
+            else
+                return Send(progress, HookReason.Next, item);
+        return NextDeferred(progress with { Blocking = null }, probesAt: null, now);
+    }
+
+    private HookStep NextDuringBackoff(HookProgress progress, HookProbing probing, DateTimeOffset now)
+    {
+        var probe = probing.NextTry <= now ? ProbeOf(progress, probing.Tries) : null;
+        if (probe is not null && probing.FollowsRejection)
+            return Send(progress, HookReason.Probe, probe);
+        if (probe is not null && !probing.IsThrottled) // retry early, because a probe needs a fresh rejection
+            return Send(progress, HookReason.Next, log.Find(progress.Blocking!.Cursor)!);
+        return NextDeferred(progress, probing.NextTry > now ? probing.NextTry : null, now);
     }
 
     /// <summary>Deferred events come last, because each may take a full response timeout.</summary>
@@ -170,12 +169,12 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     public HookProgress AfterAttempt(
         HookProgress progress, HookSend send, HookResult result, DateTimeOffset now, double random)
     {
-        var cursor = send.Event.Cursor;
+        var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == HookReason.Aside);
         var blocking = IsSame(progress.Blocking, send.Event) ? progress.Blocking : null;
-        var before = send.Reason == HookReason.Aside ? progress.Deferred.First(one => one.Cursor == cursor) : blocking;
-        var isCrowded = send.Reason == HookReason.Aside && progress.Deferred.Length >= ManyDeferred;
-        var attempt = RecordAttempt(before, send, result, now, isCrowded ? ShortRetryPeriod : RetryPeriod, random);
-        var isFinal = attempt.Outcome != HookOutcome.Waiting;
+        var before = isDeferred ? progress.Deferred.First(one => one.Cursor == cursor) : blocking;
+        var retryPeriod = isDeferred && progress.Deferred.Length >= ManyDeferred ? ShortRetryPeriod : RetryPeriod;
+        var attempt = RecordAttempt(before, send, result, now, retryPeriod, random);
+        var isFinal = attempt.Outcome != HookOutcome.Waiting; // delivered, or given up
         return send.Reason switch
         {
             HookReason.Again =>
@@ -223,19 +222,15 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// </summary>
     private ClusterEvent? ProbeOf(HookProgress progress, int tries)
     {
+        // While objects are deferred, the receiver is known to accept other events, so one attempt suffices.
         var needed = progress.Deferred.IsEmpty ? TriesBeforeProbe : 1;
         if (progress.Blocking is not { } blocking || blocking.Attempts < needed
             || progress.Deferred.Length >= MaxDeferred || log.Find(blocking.Cursor) is null)
             return null;
         var known = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
             .ToHashSet(StringComparer.Ordinal);
-        var others = new List<ClusterEvent>();
-        foreach (var item in log.After(blocking.Cursor))
-            if (!known.Contains(item.Subject) && matches(item))
-            {
-                known.Add(item.Subject);
-                others.Add(item);
-            }
+        var others = log.After(blocking.Cursor).Where(item => !known.Contains(item.Subject) && matches(item))
+            .DistinctBy(item => item.Subject).ToList();
         if (others.Count == 0)
             return null;
         var (round, parity) = Math.DivRem(tries, 2);

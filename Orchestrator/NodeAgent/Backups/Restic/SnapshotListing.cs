@@ -23,14 +23,14 @@ internal sealed class SnapshotListing
     {
         if (line is not { Path: { } path, Type: { } type })
         {
-            _isValid &= line.Id is not null;
+            _isValid &= line.Id is not null; // only the snapshot's own line has no path
             return;
         }
-        if (_root is null)
-            (_root, _isValid) = (path, _isValid && type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1);
-        else
+        _isValid = _isValid && (_root is null
+            ? type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1 // the first entry is one top-level folder
             // restic would write through a link or device that has the name of another entry.
-            _isValid = _isValid && path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsNew(path, type);
+            : path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsNew(path, type));
+        _root ??= path;
         Bytes += type == "file" ? line.Size : 0;
     }
 
@@ -50,7 +50,7 @@ internal sealed class SnapshotListing
             var (hash, isRegular) = (StableHash.Of(path), type is "file" or "dir");
             return _ambiguous.TryAdd(hash, isRegular)
                 ? _ambiguous.Count <= MaxAmbiguousPaths
-                : isRegular && _ambiguous[hash];
+                : isRegular && _ambiguous[hash]; // equal-looking names are safe if neither is a link or device
         }
         var previous = _previous;
         _previous = Encoding.UTF8.GetBytes(path.Replace('/', '\0'));

@@ -45,13 +45,14 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         var plan = request.SourceName.Length == 0
             ? CopyPlan.ForArchive(path, found)
             : CopyPlan.For(request.SourceName, request.SourceIsDirectory, path, found);
-        var keepsOwners = request is { SourceName.Length: > 0, KeepsOwners: false } && found != PathKind.Missing;
-        var owners = keepsOwners ? await FindOwnersAsync(ct) : null;
+        // Unless the client sets the owners, a replaced file keeps its owner. The engine would give it to root.
+        var keepsOldOwners = request is { SourceName.Length: > 0, KeepsOwners: false } && found != PathKind.Missing;
+        var owners = keepsOldOwners ? await FindOwnersAsync(ct) : null;
         using var exchange = await EngineExchange.SendAsync(
             engine, HttpMethod.Put, $"{Route(plan.Directory)}&noOverwriteDirNonDir=true",
             ["Content-Type: application/x-tar", "Transfer-Encoding: chunked"], "", ct);
         await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready, plan.Name), ct);
-        if (keepsOwners && owners is null)
+        if (keepsOldOwners && owners is null)
             await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Stderr, UnknownOwners), ct);
         var filter = owners is null ? null : new OwnerFilter(name => owners.Find(Path.Join(plan.Directory, name)));
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);

@@ -25,27 +25,17 @@ internal static class PathSelection
     public static async Task<List<PathUse>> ChooseAsync(
         Invocation run, StackPlan plan, DeployedPaths deployed, IEnumerable<BoundPathDto> onNodes, CancellationToken ct)
     {
-        var uses = (
-            from service in plan.Services
-            from container in service.Spec.TaskTemplate.Containers()
-            from mount in container.Mounts ?? []
-            where mount.Type == "bind" && plan.ProjectPaths.ContainsKey(mount.Source!)
-            select new PathUse(plan.ProjectPaths[mount.Source!], service, container, mount)).ToList();
+        var uses = UsesOf(plan);
         var mayMount = (await run.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
         // Uploads need local files, which the web UI lacks. Run on a node, a new stack uses bind mounts if permitted.
         var isRemote = run.Address.SocketPath is null;
         var prefersUploads = run.Context.PathExists(plan.Folder)
             && (isRemote || !mayMount || deployed.HasUploadsOrVolumes);
         var volumes = deployed.VolumePaths([.. uses.Select(use => use.Name)]);
-        // Earlier bind mounts remain, except for the read-only ones of removed services, which left no data.
-        var bindMounts = onNodes.Where(path => path.Writable || deployed.HasService(path.Service))
-            .Select(path => path.Name).Where(name => name.Length > 0).ToHashSet();
-        // Project paths without a bind mount are the "device" options of volumes.
-        bindMounts.UnionWith(plan.ProjectPaths.Values.Except(uses.Select(use => use.Name)));
+        var bindMounts = ExistingBindMounts(plan, uses, deployed, onNodes);
         var undecided = uses.Where(use => !deployed.IsInUse(use.Name) && !bindMounts.Contains(use.Name)
             && !volumes.Exists(path => PathNames.Overlap(path, use.Name)));
         foreach (var use in undecided)
-        {
             if (!prefersUploads || HasTemplate(use) || (mayMount && IsOnEveryNode(run, use)))
                 bindMounts.Add(use.Name);
             else if (MayHaveLeftoverData(use))
@@ -54,7 +44,6 @@ internal static class PathSelection
                     + $"{use.Service.Spec.Name} may have left data. To start without that data, use a named volume.");
                 bindMounts.Add(use.Name);
             }
-        }
         // Overlapping paths must show the same files, so a bind mount's parent and all paths in it stay bind mounts.
         bindMounts.UnionWith(uses.FindAll(IsBindMount).Select(use => use.Name));
         return uses.FindAll(use => !IsBindMount(use));
@@ -68,6 +57,21 @@ internal static class PathSelection
             && !deployed.IsInUse(use.Name)
             && !volumes.Exists(path => PathNames.Within(path, use.Name) is not null && deployed.IsInUse(path));
     }
+
+    private static List<PathUse> UsesOf(StackPlan plan) => (
+        from service in plan.Services
+        from container in service.Spec.TaskTemplate.Containers()
+        from mount in container.Mounts ?? []
+        where mount.Type == "bind" && plan.ProjectPaths.ContainsKey(mount.Source!)
+        select new PathUse(plan.ProjectPaths[mount.Source!], service, container, mount)).ToList();
+
+    /// <summary>Earlier bind mounts, except for the read-only ones of removed services, which left no data.</summary>
+    private static HashSet<string> ExistingBindMounts(
+        StackPlan plan, List<PathUse> uses, DeployedPaths deployed, IEnumerable<BoundPathDto> onNodes) => onNodes
+        .Where(path => path.Writable || deployed.HasService(path.Service))
+        .Select(path => path.Name).Where(name => name.Length > 0)
+        // Project paths that no container mounts directly are the "device" options of volumes.
+        .Concat(plan.ProjectPaths.Values.Except(uses.Select(use => use.Name))).ToHashSet();
 
     private static bool HasTemplate(PathUse use) => (use.Source + use.Target).Contains("{{", StringComparison.Ordinal);
 

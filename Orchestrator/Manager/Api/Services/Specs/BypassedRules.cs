@@ -19,14 +19,16 @@ internal static class BypassedRules
         var index = RouteIndex.Of(state);
         foreach (var route in GatewayOptions.Domains.Of(spec))
         {
+            // The existing route (host and path) that receives these requests now, and its service.
             var (name, owner) = RouteTakeovers.MatchingNames(route)
-                .Select(match => (match, index.OwnerOf(RouteTakeovers.HostOf(match), RouteTakeovers.PathOf(match))))
-                .FirstOrDefault(pair => pair.Item2 is not null);
+                .Select(at => (at, Owner: index.OwnerOf(RouteTakeovers.HostOf(at), RouteTakeovers.PathOf(at))))
+                .FirstOrDefault(pair => pair.Owner is not null);
             if (owner is null || owner.Namespace != state.Scope || IsAuthServerOf(owner.Spec, spec))
                 continue;
             var host = RouteTakeovers.HostOf(name);
             if (owner.Spec.Name == spec.Name && host == route.Host)
                 continue; // the service's own options still apply; a separate warning covers their removal
+            // The owner may protect the route's path itself, or only a path below it.
             var paths = RouteOptions.Scoped.Of(owner.Spec).Select(item => item.Path)
                 .Where(path => ScopedOptions.IsUnder(path, route.Path)).Prepend(route.Path).ToList();
             foreach (var (rule, options) in Rules)

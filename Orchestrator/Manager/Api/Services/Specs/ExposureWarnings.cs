@@ -25,22 +25,21 @@ internal static class ExposureWarnings
             yield return loss;
     }
 
-    /// <summary>Warns about the first host and path prefix (scope) that loses the option with no substitute.</summary>
+    /// <summary>Warns about the first scope (a host and path prefix) that loses the option.</summary>
+    /// <param name="substitute">an option that protects equally: basic auth and forward auth both require login</param>
     private static string? Loss(
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
         var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
-        foreach (var scope in scopes.Where(scope => IsLost(scope) && ServedPaths(spec, scope).Any(IsLost)))
-        {
-            // The empty scope is the whole service. Narrower scopes may still be protected by their own options.
-            var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
-            var kept = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
-                    && ScopedOptions.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
-                .Select(inner => inner.Host + inner.Path).ToArray();
-            var exception = kept.Length == 0 ? "" : $", except under {string.Join(", ", kept)}";
-            return $"{spec.Name} no longer has {option.Flag}: {area} {effect}{exception}";
-        }
-        return null;
+        if (scopes.Where(at => IsLost(at) && ServedPaths(spec, at).Any(IsLost)).ToArray() is not [var scope, ..])
+            return null;
+        // The empty scope is the whole service. Narrower scopes may still be protected by their own options.
+        var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
+        var kept = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
+                && ScopedOptions.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
+            .Select(inner => inner.Host + inner.Path).ToArray();
+        var exception = kept.Length == 0 ? "" : $", except under {string.Join(", ", kept)}";
+        return $"{spec.Name} no longer has {option.Flag}: {area} {effect}{exception}";
 
         bool IsLost((string Host, string Path) at) => Has(stored, at, option) && !IsProtected(at);
 

@@ -21,26 +21,29 @@ internal static class OptionSupport
         var active = OptionRules.Active(spec);
         var stored = active.IsEmpty ? null : state.ServiceNamed(spec.Name)?.Spec;
         foreach (var option in active)
-        {
-            var ability = option.RequiredNetworkAbility; // a capability that the agents must report
-            var isHttp = GatewayRules.IsProxyOption(option.Label);
-            var wasActive = stored is not null && OptionRules.Active(stored).Contains(option);
-            // Version 0.4 and earlier stored unknown labels. Such a label, if unchanged, must not block other changes.
-            if ((ability != AgentAbilities.None || isHttp) && wasActive
-                && option.TextIn(stored!) == option.TextIn(spec))
-                continue;
-            var subject = $"services with label {option.Label}";
-            ClusterFormat.Require(manager, Math.Max(isHttp ? Formats.Gateway : 0, option.RequiredFormat), subject);
-            var nodes = RouteOptions.All.Contains(option)
-                ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
-                : state.Nodes.Values;
-            // Only a new option is checked, so that an older node that joined later blocks no update.
-            if (ability != AgentAbilities.None && !wasActive
-                && nodes.FirstOrDefault(node => Lacks(node, ability)) is { } older)
-                throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
-                    + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
-        }
+            RequireOption(manager, state, option, spec, stored);
         ActivationSupport.Require(state, spec, stored);
+    }
+
+    /// <summary>Managers must support the option's cluster format, and agents must report its capability.</summary>
+    private static void RequireOption(
+        ManagerContext manager, StateSnapshot state, ServiceOption option, ServiceSpec spec, ServiceSpec? stored)
+    {
+        var ability = option.RequiredNetworkAbility;
+        var (needsAgents, isHttp) = (ability != AgentAbilities.None, GatewayRules.IsProxyOption(option.Label));
+        var wasActive = stored is not null && OptionRules.Active(stored).Contains(option);
+        // Version 0.4 and earlier stored unknown labels. Such a label, if unchanged, must not block other changes.
+        if ((needsAgents || isHttp) && wasActive && option.TextIn(stored!) == option.TextIn(spec))
+            return;
+        var subject = $"services with label {option.Label}";
+        ClusterFormat.Require(manager, Math.Max(isHttp ? Formats.Gateway : 0, option.RequiredFormat), subject);
+        var nodes = RouteOptions.All.Contains(option) // only the gateway's nodes apply route options
+            ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
+            : state.Nodes.Values;
+        // Only a new option is checked, so that an older node that joined later blocks no update.
+        if (needsAgents && !wasActive && nodes.FirstOrDefault(node => Lacks(node, ability)) is { } older)
+            throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
+                + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
     }
 
     private static bool Lacks(Node node, AgentAbilities ability) =>
