@@ -14,6 +14,7 @@ internal static class RecordFormatter
         var members = RecordMember.Of(record, errors);
         var count = members.Count == 0 ? 0 : members[members.Count - 1].Slot + 1;
         var bySlot = members.ToDictionary(member => member.Slot);
+        // One statement for each slot. A slot without a member gets the gap statement, with its number in place of #.
         string Each(Func<RecordMember, string> member, string gap) => string.Concat(Enumerable.Range(0, count).Select(
             slot => "        " + (bySlot.TryGetValue(slot, out var found) ? member(found) : gap.Replace("#", $"{slot}")) + "\n"));
         var type = TypeForm.NameOf(record);

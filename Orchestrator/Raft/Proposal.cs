@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>A proposed command and its pending result. Only the loop accesses it once it leaves the inbox.</summary>
+/// <summary>A proposed command and its pending result. Once dequeued, only the node's event loop accesses it.</summary>
 /// <param name="fenceTerm">the only term in which it may take effect; 0 for any term</param>
 internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, CancellationToken ct)
 {

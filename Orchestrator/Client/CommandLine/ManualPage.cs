@@ -69,10 +69,7 @@ internal static class ManualPage
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture, $".TP\n\\fB{Escape(name)}\\fR\n{Escape(text.Replace('\n', ' '))}"));
 
-    /// <summary>
-    /// Escapes roff requests and backslashes. Also escapes the characters that man would render typographically,
-    /// which would break a command that is copied into a shell.
-    /// </summary>
+    /// <summary>Escapes roff syntax, and the characters whose typographic form would break a copied command.</summary>
     private static string Escape(string text)
     {
         var escaped = new StringBuilder(text).Replace("\\", "\\e").Replace("-", "\\-").Replace("'", "\\(aq")

@@ -44,13 +44,13 @@ public static class RepositoryChecks
     /// <param name="leader">the node that runs restic for backups of the cluster state</param>
     public static IEnumerable<UsedRepository> Due(StateSnapshot state, NodeId leader, DateTimeOffset now)
     {
-        var busy = state.All(StoredKinds.BackupRuns).Values
+        var busy = state.All(StoredKinds.BackupRuns).Values // the locations with a backup or restore in progress
             .Where(run => !run.IsFinished && run.Phase != BackupPhase.Queued)
             .Select(run => run.Settings.Repository.Location).ToHashSet();
         return All(state).Where(repository => state.Format >= Formats.Version05 && IsDue(repository)
             && !busy.Contains(repository.Policy.Settings.Repository.Location)
             && state.Node(repository.Backups[0].NodeId ?? leader) is { IsReady: true } node
-            && node.Description.Abilities.HasFlag(AgentAbilities.SafeRestores));
+            && node.Description.Abilities.HasFlag(AgentAbilities.SafeRestores)); // the agent can run restic check
 
         bool IsDue(UsedRepository repository) => repository.LastCheck is not { } last
             || (now - last.At).Duration() >= Interval
@@ -65,6 +65,7 @@ public static class RepositoryChecks
         return FormattableString.Invariant($"{(repository.NextRound % parts) + 1}/{parts}");
     }
 
+    /// <summary>Stores the result in the policy, and drops the results of repositories no longer in use.</summary>
     /// <returns>nothing if the policy is gone</returns>
     public static ImmutableArray<Change> Record(StateSnapshot state, UsedRepository repository, RepositoryCheck check)
     {

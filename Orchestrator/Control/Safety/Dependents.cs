@@ -3,10 +3,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Finds the services that refer to a service, in the store's index (<see cref="Claim"/>). Pure.</summary>
+/// <summary>Finds the services that refer to a service. <see cref="Claim"/> indexes the references. Pure.</summary>
 internal static class Dependents
 {
-    /// <summary>Services of any namespace that await it, share its network or volumes, or use it for auth.</summary>
+    /// <summary>Services of any namespace that depend on it: to start, for network or volumes, or for auth.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, Service service) =>
         ReferrerKeys(state, service.Id, service.Spec).Select(key => state.Unscoped.Services.GetValueOrDefault(key))
             .OfType<Service>().Concat(AuthServers.SitesOf(state, service.Id))

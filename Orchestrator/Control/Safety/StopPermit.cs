@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Safety;
 /// </summary>
 public sealed class StopPermit
 {
-    private readonly StopCause _storedCause;
+    private readonly StopCause _storedCause; // Unknown until all managers run version 0.5
     private readonly DateTimeOffset _now;
 
     private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
@@ -78,7 +78,7 @@ public sealed class StopPermit
     }
 
     public static ServiceTask Started(ServiceTask task) =>
-        task.Desired < task.Goal ? task with { Desired = task.Goal } : task;
+        task.Desired < task.Goal ? task with { Desired = task.Goal } : task; // Running, or Complete for a job
 
     public static ServiceTask ExtendSuspension(ServiceTask task, TimeSpan limit) =>
         task with { Suspension = task.Suspension! with { Limit = limit } };

@@ -10,7 +10,7 @@ public sealed class BlockedStops(StateSnapshot state)
     private readonly AvailabilityGate _gate = new(state, default);
     private readonly Dictionary<ServiceId, Rollout> _rollouts = [];
 
-    /// <returns>null unless the task waits for the <see cref="AvailabilityGate"/></returns>
+    /// <returns>null unless the task waits for the <see cref="AvailabilityGate"/>, which enforces budgets</returns>
     public string? ReasonOf(ServiceTask task)
     {
         if (task.Desired != TaskState.Running || state.Service(task.ServiceId) is not { } service)
@@ -19,8 +19,12 @@ public sealed class BlockedStops(StateSnapshot state)
         var unmet = UnfitTasks.UnmetConstraint(state, task);
         if (unmet is not null && UnfitTasks.IsKeptByBudget(state, task))
             return $"{unmet}; the task stays, because no other node can run it and its service has a budget";
-        if (!needsUpdate && unmet is null && task.Eviction is not { IsGraceful: true })
-            return null;
+        var isLeaving = needsUpdate || unmet is not null || task.Eviction is { IsGraceful: true };
+        return isLeaving ? RefusalOf(task, service) : null;
+    }
+
+    private string? RefusalOf(ServiceTask task, Service service)
+    {
         var gate = GateOf(service);
         // A drain has the strictest rules, so a task that passes them passes those of the other causes.
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
@@ -59,10 +63,8 @@ public sealed class BlockedStops(StateSnapshot state)
         return reason;
     }
 
-    /// <summary>
-    /// Only database cluster members have timed waits. A task changes when such a wait ends, so the latest change
-    /// serves as the current time.
-    /// </summary>
+    /// <summary>Only database cluster members have timed waits, so only their gate needs a time.</summary>
+    /// <remarks>A task changes when such a wait ends, so the latest change serves as the current time.</remarks>
     private AvailabilityGate GateOf(Service service) => DatabasePeers.IsCandidate(state, service)
         ? new(state, state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta)
             .Max(meta => meta.UpdatedAt))

@@ -11,16 +11,12 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
         // A service that starts its slots in order (a StatefulSet) scales down first, to miss one member at a time.
         if (plan.IsOrdered && Scaling.IsRemoving(plan))
             return new(0, 0, progress.CanariesLeft);
-        // Moves to another node, as in a drain, use the parallelism too, as do tasks suspended for a backup or restore.
-        var moves = slots.Where(slot => slot is { Cause: not StopCause.Update, Successor.Status.IsServing: false });
-        var underWay = plan.Active.Where(progress.IsUpdating).Concat(moves.Select(slot => slot.Old))
-            .Select(task => task.SlotKey)
-            .Except(HeldResources.SurplusSlots(plan, progress, Array.ConvertAll(slots, slot => slot.Old))).Count();
-        var suspended = slots.Count(slot => slot.Phase == SlotPhase.Suspended);
-        return new(progress.Parallelism - underWay - suspended, Stalled(plan, progress, slots), progress.CanariesLeft);
+        var suspended = slots.Count(slot => slot.Phase == SlotPhase.Suspended); // for a backup or restore
+        var free = progress.Parallelism - CountInProgress(plan, progress, slots) - suspended;
+        return new(free, Stalled(plan, progress, slots), progress.CanariesLeft);
     }
 
-    /// <summary>An idle task is outdated and does not run, so replacing it needs no allowance.</summary>
+    /// <summary>Whether the slot may be replaced now. An outdated task that does not run (idle) always may.</summary>
     public bool Covers(LeavingSlot slot)
     {
         if (slot.Phase == SlotPhase.Idle)
@@ -38,6 +34,15 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
         // A database cluster that already misses a member could lose its quorum with the next one.
         var isDatabaseReplica = progress.IsSingleWriter(slot.Old) && !progress.AwaitsTurn(slot.Old);
         return isDatabaseReplica ? this with { Slots = Slots - 1 } : this;
+    }
+
+    /// <summary>The slots being updated or moved, as in a drain, except those for which no node has capacity.</summary>
+    private static int CountInProgress(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    {
+        var moves = slots.Where(slot => slot is { Cause: not StopCause.Update, Successor.Status.IsServing: false });
+        var inProgress = plan.Active.Where(progress.IsUpdating).Concat(moves.Select(slot => slot.Old));
+        var unschedulable = HeldResources.SurplusSlots(plan, progress, Array.ConvertAll(slots, slot => slot.Old));
+        return inProgress.Select(task => task.SlotKey).Except(unschedulable).Count();
     }
 
     /// <summary>

@@ -29,10 +29,11 @@ public static class DeploymentLifecycle
         DateTimeOffset? wakeAt = null;
         foreach (var revision in history.Active)
         {
-            var decision = Advance(context, history, revision);
+            var decision = NextStep(context, history, revision);
             if (!decision.Changes.IsEmpty)
                 return decision;
-            wakeAt = new[] { wakeAt, decision.WakeAt, revision.IsExternal ? null : context.Now + Poll }.Min();
+            DateTimeOffset? pollAt = revision.IsExternal ? null : context.Now + Poll;
+            wakeAt = new[] { wakeAt, decision.WakeAt, pollAt }.Min();
         }
         return new([], wakeAt);
     }
@@ -83,19 +84,20 @@ public static class DeploymentLifecycle
         var next = history.All.ToList();
         if (history.Newest is { } newest && IsSameDeploy(newest, started, state))
         {
-            next.RemoveAt(next.Count - 1);
+            next.RemoveAt(next.Count - 1); // the merged revision replaces the newest
             started = MergeRepeat(newest, started);
             if (IsRedundant(context, newest, started))
                 return (newest.Number, []);
         }
-        if (started.Deployment!.Services.IsEmpty)
+        if (started.Deployment!.Services.IsEmpty) // no service to wait for
             started = ApplyStatus(started, RolloutStatus.Ready);
         next = next.ConvertAll(old => ConflictsWith(old, deployment) ? Superseded(old, started.Number) : old);
         return (started.Number, [.. history.Store([.. next, started])]);
     }
 
     /// <summary>Adds a deployment that waits for the services that changed since the last success.</summary>
-    public static StackRevision WithDeployment(StackRevision current, IEnumerable<StackRevision> earlier, DateTimeOffset now)
+    public static StackRevision WithDeployment(
+        StackRevision current, IEnumerable<StackRevision> earlier, DateTimeOffset now)
     {
         var lastGood = (earlier.LastOrDefault(item => item.HasSucceeded)?.Services ?? [])
             .ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
@@ -112,7 +114,7 @@ public static class DeploymentLifecycle
         revision.Deployment is { IsActive: true } earlier
         && (!earlier.Removals.IsEmpty || earlier.Services.Intersect(deployment.Services).Any());
 
-    private static Decision Advance(ReconcileContext context, StackRevisions history, StackRevision revision)
+    private static Decision NextStep(ReconcileContext context, StackRevisions history, StackRevision revision)
     {
         var deployment = revision.Deployment!;
         // A newer revision, from a client that sends its changes one by one, may need the objects to be pruned.
@@ -143,7 +145,7 @@ public static class DeploymentLifecycle
                 revision with { Deployment = deployment with { State = afterReady, WasReady = true } },
             RolloutStage.Failed => revision with
             {
-                HasFailed = !deployment.WasReady,
+                HasFailed = !deployment.WasReady, // a failed repeat does not undo an earlier success
                 Deployment = deployment with { State = DeploymentState.Failed, Message = status.Reason },
             },
             _ => revision,
@@ -195,6 +197,7 @@ public static class DeploymentLifecycle
         if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
             return repeated.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(repeated.BuiltImages)
                 && DeploymentProgress.Of(context, repeated).Stage == RolloutStage.Ready;
+        // Otherwise, only a merge that changed nothing is redundant.
         return Canonical.Same(newest with { Services = [] }, repeated with { Services = [] })
             && newest.Services.Select(WithoutSpec).SequenceEqual(repeated.Services.Select(WithoutSpec));
     }
@@ -227,6 +230,7 @@ public static class DeploymentLifecycle
         .Where(old => last.Deployment!.Services.Contains(old.Spec.Name)).All(old => current.Services.Any(
             now => now.Spec.Name == old.Spec.Name && TemplateIdentity.AreSameVersion(old.Spec, now.Spec)));
 
+    /// <summary>The author of the latest service change since the last revision; empty if unknown.</summary>
     private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision current)
     {
         var known = (last?.Services ?? []).Select(item => (item.Spec.Name, item.Revision));

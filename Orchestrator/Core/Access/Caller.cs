@@ -65,10 +65,8 @@ public sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPr
             : message;
     }
 
-    /// <summary>
-    /// Version 0.4 added <c>built-image</c> to the role <c>deployer</c>, which custom roles of version 0.3 must still
-    /// grant. A build runs nothing that a caller who creates and updates services could not run from a registry.
-    /// </summary>
+    /// <summary>Lets custom roles of version 0.3 grant <c>deployer</c>, which got <c>built-image</c> in 0.4.</summary>
+    /// <remarks>A build runs nothing that a caller who writes services could not run from a registry.</remarks>
     private bool MayGrant(Permission permission, string ns) => Has(permission, ns)
         || (permission.Kind == "built-image" && Has(new(Verb.Create, "service"), ns)
             && Has(new(Verb.Update, "service"), ns));

@@ -2,10 +2,8 @@ using System.Net;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// Registries that may use plain HTTP or an untrusted certificate. As in Docker, these are the loopback addresses,
-/// which cannot be eavesdropped on, and the hosts that the administrator configures.
-/// </summary>
+/// <summary>Registries that may use plain HTTP or an untrusted certificate.</summary>
+/// <remarks>As in Docker: the configured hosts, and loopback addresses, which cannot be eavesdropped on.</remarks>
 /// <param name="entries"><c>HOST</c>, <c>HOST:PORT</c> (the port is ignored) or <c>10.0.0.0/8</c></param>
 public sealed class InsecureRegistries(params ImmutableArray<string> entries)
 {

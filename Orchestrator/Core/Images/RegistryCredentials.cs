@@ -62,10 +62,8 @@ public sealed class RegistryCredentials
         }
     }
 
-    /// <summary>
-    /// The header if it is for the image's registry, otherwise empty. A service may switch to another registry and keep
-    /// its old credentials. Credentials without a server address apply to any registry.
-    /// </summary>
+    /// <summary>Withholds the old credentials of a service that has switched to another registry.</summary>
+    /// <returns>the header if it is for the image's registry or has no server address; otherwise empty</returns>
     public static string HeaderFor(string image, string header) =>
         header.Length > 0 && ImageName.TryParse(image, out var name)
             && Read(header)?.Server is { Length: > 0 } server

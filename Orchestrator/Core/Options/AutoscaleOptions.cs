@@ -38,10 +38,8 @@ public static class AutoscaleOptions
 
     public static ulong MaxConcurrency(ServiceSpec spec) => (ulong?)Of(spec)?.Max ?? spec.Mode.Concurrency;
 
-    /// <summary>
-    /// What a percentage refers to, in cores or bytes: a task's reservation, else its limit, else one core. It is 0 for
-    /// memory without either.
-    /// </summary>
+    /// <summary>What a percentage refers to: a task's reservation, else its limit, else one core.</summary>
+    /// <returns>cores or bytes; 0 for memory with neither a reservation nor a limit</returns>
     public static double BaseOf(AutoscaleMetric metric, ServiceSpec spec)
     {
         var (main, total) = (spec.Template.Resources?.Reservations, spec.Template.TotalReservations());

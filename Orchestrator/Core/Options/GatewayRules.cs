@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>Checks the options for domains and the mesh against the rest of a spec. Pure.</summary>
+/// <summary>Validates the HTTP proxy's options: domains (like Ingress) and the service mesh's ports. Pure.</summary>
 public static class GatewayRules
 {
     public const uint HttpPort = 80;

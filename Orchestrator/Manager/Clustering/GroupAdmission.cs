@@ -38,7 +38,7 @@ internal sealed partial class GroupAdmission(
         if (status.Membership.Find(joining.Id)?.Address == joining.Address)
             return Describe(status);
         await DialBackAsync(joining, address, status, ct);
-        status = await RequireLeaderAsync(ct);
+        status = await RequireLeaderAsync(ct); // the group may have changed during the dial-back
         Check(joining, peer, request, status);
         await ChangeAsync(joining, status, ct);
         return Describe(node.Status);

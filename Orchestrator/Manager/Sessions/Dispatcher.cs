@@ -52,6 +52,7 @@ public sealed class Dispatcher
 
     internal StandaloneAddresses StandaloneAddresses { get; }
 
+    /// <summary>Refuses a second host that connects with a node's identity.</summary>
     internal CloneGuard Clones { get; }
 
     /// <summary>Cancelled while <see cref="RunAsync"/> is not running.</summary>
@@ -69,10 +70,10 @@ public sealed class Dispatcher
         Lifetime = stop.Token;
         Task[] loops =
         [
-            WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token), _shared.DelayedStops.RunAsync(stop.Token),
-            _shared.StatusWriter.RunAsync(stop.Token), _liveness.RunAsync(stop.Token), ExpireDomainMovesAsync(stop.Token),
-            _dataPaths.RunAsync(stop.Token), _shared.Usage.RunAsync(stop.Token),
-            _pacer.RunAsync(_shared.Sessions, stop.Token),
+            WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token),
+            _shared.DelayedStops.RunAsync(stop.Token), _shared.StatusWriter.RunAsync(stop.Token),
+            _liveness.RunAsync(stop.Token), ExpireDomainMovesAsync(stop.Token), _dataPaths.RunAsync(stop.Token),
+            _shared.Usage.RunAsync(stop.Token), _pacer.RunAsync(_shared.Sessions, stop.Token),
         ];
         try
         {
@@ -142,7 +143,7 @@ public sealed class Dispatcher
         }
     }
 
-    /// <summary>Builds the next route table, and delays (holds) the stops of tasks that lose their traffic.</summary>
+    /// <summary>Builds the next route table, and delays the stops of the tasks that lose their traffic.</summary>
     /// <param name="state">null if only time has passed</param>
     private RouteTable Publish(StateSnapshot? state)
     {

@@ -16,7 +16,7 @@ internal static class ListeningPorts
 
     /// <summary>Empty send and receive queues. For a listening socket, an empty accept queue.</summary>
     private const string EmptyQueues = "00000000:00000000";
-    private const string OnlyFinToSend = "00000001:";
+    private const string OnlyFinToSend = "00000001:"; // the FIN counts as one byte of the send queue
     private const string Ipv4Mapped = "0000000000000000FFFF0000";
 
     /// <summary>
@@ -54,10 +54,7 @@ internal static class ListeningPorts
         return connections.Any(ListeningIn(table).ToHashSet().Contains);
     }
 
-    /// <summary>
-    /// The remote addresses of the proxies' connections to the process. Proxies close their idle connections to a task
-    /// before the task is stopped, so each is a request in flight.
-    /// </summary>
+    /// <summary>The peer addresses of proxied requests. Proxies close idle connections before a task stops.</summary>
     public static IEnumerable<string> ProxiedRequestsOf(int pid) => ProxiedRequestsIn(ReadTable(pid) ?? []);
 
     /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
@@ -65,7 +62,7 @@ internal static class ListeningPorts
     {
         var listening = ListeningIn(table).ToHashSet();
         return table.Where(line => IsFromProxy(line) && PortsOf([line], IsRequest).Any(listening.Contains))
-            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[2]);
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[2]); // the remote address
 
         static bool IsRequest(string state, string queues) => state == Established || IsUnserved(state, queues);
     }
@@ -88,11 +85,11 @@ internal static class ListeningPorts
     private static bool IsFromProxy(string line) =>
         line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, var remote, ..]
         && remote.Split(':')[0].Replace(Ipv4Mapped, "", StringComparison.Ordinal)
-            is [_, _, >= '0' and <= '3', _, 'F', 'E', 'A', '9'];
+            is [_, _, >= '0' and <= '3', _, 'F', 'E', 'A', '9']; // any byte, 0 to 63, 254, 169
 
     private static bool IsOpen(string state) => Open.Contains(state);
 
-    /// <summary>A lone FIN does not count: clients that have vanished are common, and never acknowledge it.</summary>
+    /// <summary>Not accepted yet, or has queued data. Ignores a lone FIN: vanished clients never ACK it.</summary>
     private static bool IsUnserved(string state, string queues)
     {
         if (Closing.Contains(state))

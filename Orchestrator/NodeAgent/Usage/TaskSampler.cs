@@ -55,6 +55,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
             .ToArray();
         if (unresolved.Length == 0)
             return;
+        var pidLookups = unresolved.Where(pair => !pair.Value.NeedsStatsCall);
         var statsCalls = unresolved.Where(pair => pair.Value.NeedsStatsCall)
             .Take((int)Math.Ceiling(period.TotalSeconds * RuntimeReadsPerSecond));
         using var timer = new CancellationTokenSource(RuntimeTimeout, time);
@@ -62,7 +63,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         try
         {
             await Parallel.ForEachAsync(
-                unresolved.Where(pair => !pair.Value.NeedsStatsCall).Concat(statsCalls).OrderBy(pair => pair.Value.CalledAt),
+                pidLookups.Concat(statsCalls).OrderBy(pair => pair.Value.CalledAt),
                 new ParallelOptions { MaxDegreeOfParallelism = ConcurrentCalls, CancellationToken = linked.Token },
                 (pair, token) => CallAsync(pair.Key, pair.Value, token));
         }
@@ -100,7 +101,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
             container.Rates.Add(reading, Now);
         else if (!container.NeedsStatsCall)
         {
-            container.Counters = null;
+            container.Counters = null; // the next round looks up the PID again
             container.Rates.Reset();
         }
     }
@@ -143,6 +144,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         && (task.Shared.IsEmpty
             || !Dependencies.Of(task.ServiceLabels, task.Template.Container.Labels).Any(shared => shared.Network));
 
+    /// <summary>A container first gets a PID, and from that either its kernel counters or NeedsStatsCall.</summary>
     private sealed class Tracked
     {
         public CounterRates Rates { get; } = new();

@@ -1,6 +1,5 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>One entry of the replicated log.</summary>
 /// <param name="Index">1 for the first, then without gaps</param>
 /// <param name="Term">never decreases from one entry to the next</param>
 internal readonly record struct LogEntry(ulong Index, ulong Term, EntryKind Kind, ReadOnlyMemory<byte> Payload)

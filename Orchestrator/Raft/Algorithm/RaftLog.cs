@@ -14,7 +14,6 @@ internal sealed class RaftLog
 
     private readonly List<LogEntry> _entries = [];
 
-    /// <summary>The last index that was submitted to a flush.</summary>
     private ulong _submitted;
 
     /// <summary>The last index of the in-flight flush. Truncation lowers it, as other entries may follow.</summary>
@@ -138,10 +137,7 @@ internal sealed class RaftLog
         return bytes;
     }
 
-    /// <summary>
-    /// Finds the last entry whose index and term are both at most those of <paramref name="position"/>. Two logs that
-    /// conflict at that index may match there.
-    /// </summary>
+    /// <summary>Finds the last entry with at most this index and term: two conflicting logs may match there.</summary>
     /// <returns>its index; the base index minus one if it has been compacted</returns>
     public ulong FindConflict(LogPosition position)
     {

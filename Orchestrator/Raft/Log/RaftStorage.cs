@@ -25,10 +25,8 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
 
     public ulong LastIndex => context.Log.LastIndex;
 
-    /// <summary>
-    /// A file may still be encrypted with an old key. Two more snapshots with <see cref="RemoveThrough"/> and one new
-    /// entry remove all such files.
-    /// </summary>
+    /// <summary>A file may still be encrypted with an old key.</summary>
+    /// <remarks>Two more snapshots with <see cref="RemoveThrough"/> and one new entry remove all such files.</remarks>
     public bool HasOldKeys => context.Env.Keys.HasOld;
 
     /// <summary>Id of the key that new files get.</summary>

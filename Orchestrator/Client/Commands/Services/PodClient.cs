@@ -11,6 +11,7 @@ internal static class PodClient
     public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
         (NewestOptionOf(spec), PodFeatureOf(spec.TaskTemplate)) switch
         {
+            // A pod feature is named in the error, unless an option needs an even newer version.
             (null or { RequiredFormat: Formats.Pods }, { } feature) => api.RequirePodsAsync(feature, ct),
             ({ } option, _) => api.RequireFormatAsync(option.RequiredFormat, option.Flag, ct),
             _ => Task.CompletedTask,

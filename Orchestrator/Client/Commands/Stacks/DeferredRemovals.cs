@@ -4,10 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Old tasks serve during an update, and after a failed one. A <see cref="StepwiseDeployment"/> therefore removes the
-/// services that they call only when the stack has converged.
-/// </summary>
+/// <summary>Delays a <see cref="StepwiseDeployment"/>'s removal of called services until the stack converges.</summary>
+/// <remarks>The old tasks that call them keep serving during an update, and after a failed one.</remarks>
 internal static partial class DeferredRemovals
 {
     /// <param name="kept">the stored services that stay</param>
@@ -18,6 +16,7 @@ internal static partial class DeferredRemovals
     {
         var deferred = new HashSet<string>(StringComparer.Ordinal);
         var takenNames = wanted.SelectMany(NamesOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        // A service cannot wait if the new ones need its resources, its data or one of its DNS names.
         var candidates = (
             from service in removed
             where !MayBlock(service.Spec, wanted) && !takenNames.Overlaps(NamesOf(service.Spec))
@@ -27,7 +26,7 @@ internal static partial class DeferredRemovals
         while (candidates.Count > 0 && callers.TryDequeue(out var caller))
             foreach (var called in HostNamesIn(caller).SelectMany(word => candidates[word]))
                 if (deferred.Add(called.Name!))
-                    callers.Enqueue(called);
+                    callers.Enqueue(called); // it keeps running, so the services that it calls must wait too
         return deferred;
     }
 

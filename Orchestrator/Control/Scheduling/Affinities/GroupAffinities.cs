@@ -3,8 +3,8 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling.Affinities;
 
 /// <summary>
-/// The affinities and anti-affinities of a group of identical pending tasks. A node has a match if it, or its topology
-/// domain, matches a term. Nodes are identified by <see cref="Candidate.Index"/>.
+/// The required (hard) and preferred (soft) affinities and anti-affinities of identical pending tasks. A node has a
+/// match if it, or its topology domain, matches a term. Nodes are identified by <see cref="Candidate.Index"/>.
 /// </summary>
 internal sealed class GroupAffinities
 {

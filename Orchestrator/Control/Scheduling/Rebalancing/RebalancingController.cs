@@ -2,10 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>
-/// Rebalances opted-in services after nodes join or return, a few tasks at a time, once the nodes are stable.
-/// For services with the usage strategy, it also moves tasks off nodes that stay overloaded.
-/// </summary>
+/// <summary>Rebalances opted-in services after nodes join or return, a few tasks at a time.</summary>
+/// <remarks>For services with the usage strategy, it also moves tasks off nodes that stay overloaded.</remarks>
 public sealed class RebalancingController : IController
 {
     private const string All = "all";
@@ -46,12 +44,19 @@ public sealed class RebalancingController : IController
         var (state, now) = (context.State, context.Now);
         var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
         var overloadedSince = _overloadedSince;
-        _overloadedSince = [];
+        _overloadedSince = []; // a decision without a dry run restarts every node's overload time
         _hasOptedIn = services.Length > 0;
         if (!_hasOptedIn)
             return new([], null);
         if (LastChange(state, now) is { } last && last + StableTime > now)
             return new([], last + StableTime);
+        return PlanMoves(context, services, overloadedSince);
+    }
+
+    private ControllerDecision PlanMoves(
+        ReconcileContext context, Service[] services, Dictionary<NodeId, DateTimeOffset> overloadedSince)
+    {
+        var (state, now) = (context.State, context.Now);
         var scope = new RebalanceScope(services, MaxMovesInProgress, WithLocalData: false)
         {
             IncludesAbandoned = false, MinAge = MinAge,
@@ -63,7 +68,7 @@ public sealed class RebalancingController : IController
             .Select(node => node.Key).ToHashSet();
         var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
         foreach (var move in plan.Moves)
-            _overloadedSince.Remove(move.From.Id);
+            _overloadedSince.Remove(move.From.Id); // the move changes the node's load
         var transactions = plan.Moves.GroupBy(move => move.Service.Id)
             .Select(moves => new Transaction { Changes = [.. Rebalancer.Evict(moves, now)] }).ToImmutableArray();
         if (byUsage.Length > 0)

@@ -58,23 +58,26 @@ public sealed class MoveGroup
             return $"more than {MaxVolumes} volumes would have to move together";
         if (_globalUser is not null)
             return $"the global service {_state.SpecOf(_globalUser).Name} uses it, and its tasks cannot change nodes";
-        foreach (var copy in _copies)
-        {
-            if (_users.IsMissing(copy) || !copy.IsCreated)
-                return $"volume {copy.DisplayName} does not exist on node {copy.Hostname}";
-            // After a cluster restore, an unreported node may have newer data, which the moved copy would supersede.
-            if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
-                return pending;
-            if (_state.Standalones.Values.FirstOrDefault(
-                    user => user.NodeId == copy.NodeId && user.Volumes.Contains(copy.EngineName)) is { } container)
-                return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
-                    + $"{copy.DisplayName}, and cannot follow it: remove that container first";
-        }
+        if (_copies.Select(CopyProblem).FirstOrDefault(problem => problem is not null) is { } copyProblem)
+            return copyProblem;
         var source = _state.Node(_copies[0].NodeId);
         var obstacle = NodeProblem(source, _copies[0].Hostname);
-        return source is { IsDown: false }
-            ? obstacle
-            : $"{obstacle}: {VolumeAdvice.Lost(EngineNames.Arguments(_copies[0].Name))}";
+        var isLost = source is not { IsDown: false };
+        return isLost ? $"{obstacle}: {VolumeAdvice.Lost(EngineNames.Arguments(_copies[0].Name))}" : obstacle;
+    }
+
+    private string? CopyProblem(Volume copy)
+    {
+        if (_users.IsMissing(copy) || !copy.IsCreated)
+            return $"volume {copy.DisplayName} does not exist on node {copy.Hostname}";
+        // After a cluster restore, an unreported node may have newer data, which the moved copy would supersede.
+        if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
+            return pending;
+        if (_state.Standalones.Values.FirstOrDefault(
+                user => user.NodeId == copy.NodeId && user.Volumes.Contains(copy.EngineName)) is { } container)
+            return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
+                + $"{copy.DisplayName}, and cannot follow it: remove that container first";
+        return null;
     }
 
     /// <summary>Runs the scheduler's filters on the state as it would be after the move.</summary>
@@ -117,7 +120,7 @@ public sealed class MoveGroup
                 _copies.Add(other);
     }
 
-    /// <summary>Places the tasks on the target one by one, so that each sees the earlier ones.</summary>
+    /// <summary>Places the tasks one by one, so that each sees the earlier ones. Dependent tasks come last.</summary>
     private string? PlacementProblem(StateSnapshot state, Node target)
     {
         var name = target.Description.Hostname;
@@ -157,13 +160,14 @@ public sealed class MoveGroup
             && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)).ToArray();
     }
 
+    /// <param name="slot">the service's name and the slot's number, such as <c>db.1</c></param>
     private Service? ServiceOf(Volume copy, string slot) =>
         _state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]);
 
     private IEnumerable<ServiceTask> RunningTasks() =>
         _copies.SelectMany(copy => VolumeHolds.UsersOf(_state, copy)).DistinctBy(task => task.Id);
 
-    /// <summary>Includes the slots of services that were scaled down, which keep their data.</summary>
+    /// <summary>The tasks that mount the copy, and a trial task for each slot with data, even if scaled down.</summary>
     private IEnumerable<ServiceTask> UsersOf(Volume copy) => _users.UsersOf(copy)
         .Concat(VolumeHolds.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
         .Concat(

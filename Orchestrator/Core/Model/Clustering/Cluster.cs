@@ -40,10 +40,8 @@ public sealed record Cluster : IStoreObject
     /// <summary>A secret, <c>SWMKEY-1-…</c>; empty unless <see cref="ClusterSpec.AutoLock"/> is set.</summary>
     [Key(11)] public string UnlockKey { get; init; } = "";
 
-    /// <summary>
-    /// The creation time of the newest service that may come from version 0.1 or 0.2, which ignored host access in
-    /// Compose files; null if there is none.
-    /// </summary>
+    /// <summary>When the newest service that may come from version 0.1 or 0.2 was created; null if none.</summary>
+    /// <remarks>Those versions ignored host access in Compose files.</remarks>
     [Key(12)] public DateTimeOffset? HostAccessIgnoredUntil { get; init; }
 
     /// <summary>The restores from a cluster backup that led to this cluster, oldest first.</summary>

@@ -52,10 +52,8 @@ public sealed record VolumeIdentity
         stored is null || (stored.Generation <= Generation && stored.Signature != Signature);
 }
 
-/// <summary>
-/// The signed identity of a current copy, which the node of the replaced copy also stores. The managers may be lost
-/// before the current copy's own node has stored it.
-/// </summary>
+/// <summary>The signed identity of a current copy, which the node of the replaced copy also stores.</summary>
+/// <remarks>The managers may be lost before the current copy's own node has stored it.</remarks>
 [MessagePackObject]
 public sealed record VolumeSuccessor
 {

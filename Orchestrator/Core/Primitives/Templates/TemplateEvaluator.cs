@@ -61,10 +61,8 @@ public sealed class TemplateEvaluator<T>(ITemplateData<T> data)
         _ => throw new UnreachableException(),
     };
 
-    /// <summary>
-    /// Iterates because the number of stages is not limited, so recursion could overflow the stack. The error of a
-    /// stage is deferred until the next stage reads its input, because that stage may short-circuit.
-    /// </summary>
+    /// <summary>Iterates, because recursion over an unlimited number of stages could overflow the stack.</summary>
+    /// <remarks>A stage's error is deferred until the next stage, which may short-circuit, reads its input.</remarks>
     private T EvaluatePipeline(CallNode last, T dot)
     {
         var stages = new Stack<CallNode>();

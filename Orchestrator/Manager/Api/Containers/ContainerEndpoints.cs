@@ -15,6 +15,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
 {
     private const string Get = "GET", Post = "POST";
 
+    /// <param name="target">the path and query of the request to the engine</param>
     private delegate Task Handler(HttpContext http, LocatedContainer container, string target);
 
     public void Map(IEndpointRouteBuilder routes)
@@ -100,6 +101,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
         await ForwardAsync(http, container, target);
     }
 
+    /// <summary>Admission plugins, if there are any, review the change first.</summary>
     private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)
     {
         if (context.ManagerFor(http) is not { } manager || !PluginReviews.AreEnabled(manager.State))
@@ -126,7 +128,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
                 : ChangeAsync(http, container, target);
     }
 
-    /// <summary>For changes that free a name: the client's next request may use it.</summary>
+    /// <summary>Refreshes the stored container names before responding: the client may reuse a freed name.</summary>
     private static Task ChangeAsync(HttpContext http, LocatedContainer container, string target)
     {
         if (container.View.Manager is { } manager)

@@ -90,7 +90,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
             foreach (var index in commit.Deferred)
                 plan.Results[index].Deferred = true;
             foreach (var index in order.Where(item => plan.Results[item] is { Status: null } or { Deferred: true }))
-                await calls[index].CompleteAsync(manager, ct);
+                await calls[index].CompleteAsync(manager, ct); // an accepted request's side effects outside the store
             plan.Revisions = commit.Revisions.ToDictionary(pair => Namespaces.FromStored(pair.Key), pair => pair.Value);
             plan.Warnings = commit.Warnings;
             return plan;
@@ -116,6 +116,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
             var service = scratch.Manager.Caller.Has(new(Verb.Plan, "service"), Namespaces.FromStored(call.Namespace))
                 ? state.ServiceNamed(call.Name)
                 : null;
+            // A missing Basis, or a service that the caller may not see, also counts as a change.
             if (service is null || !(state.Revision(service.Id, service.Revision)!.Meta.Version <= deployment.Basis))
                 throw ApiException.Conflict(
                     $"another command has changed service {call.Name} meanwhile", ErrorCodes.DeploymentOutdated);

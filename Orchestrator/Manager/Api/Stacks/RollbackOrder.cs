@@ -58,10 +58,7 @@ internal static class RollbackOrder
                 $"{change.Name} ({change.Kind} of stack {stack})", request);
     }
 
-    /// <summary>
-    /// Turns each planned change into a write, and searches for an order that a copy of the state (the scratch cluster)
-    /// accepts. A service whose data a restored service takes over is removed first; other removals run last.
-    /// </summary>
+    /// <summary>Orders the changes so that a copy of the state (the scratch cluster) accepts them all.</summary>
     /// <param name="warnings">receives each change's warnings, by its index</param>
     private static async Task<OrderedPlan> OrderAsync(
         ManagerContext manager, ScratchCluster scratch, StackRevision revision,
@@ -70,11 +67,8 @@ internal static class RollbackOrder
         var state = scratch.Manager.State;
         var plan = new RollbackPlan(state, revision).Write();
         var specs = revision.Services.ToDictionary(service => service.Spec.Name, service => service.Spec);
-        var handover = new WriterHandover<ServiceSpec>(
-            plan.Changes.Where(IsRestoredService)
-                .Select(change => (state.ServiceNamed(change.Name)?.Spec, specs[change.Name])),
-            Pruning.DataOf);
-        var changes = plan.Changes.OrderByDescending(HandsOverData).ToList();
+        var early = EarlyRemovals(state, plan, specs);
+        var changes = plan.Changes.OrderByDescending(early.Contains).ToList();
         var indexes = changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
         var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
         var search = new WriteOrder(scratch, writes) { ReleasesRoutes = scratch.Manager.IsSubmission };
@@ -83,36 +77,43 @@ internal static class RollbackOrder
 
         throw Refuse(manager, revision, changes, search);
 
-        bool HandsOverData(StackChangeDto change) =>
-            change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Remove }
-            && handover.Replaces(state.ServiceNamed(change.Name)?.Spec);
-
         DeploymentWrite WriteOf(StackChangeDto change, int index)
         {
             if (change.Action == StackChangeDto.Remove)
                 return new(change.Name, dryRun => RemoveAsync(dryRun, change, ct))
                 {
-                    Phase = HandsOverData(change) ? DeploymentPhases.Change : DeploymentPhases.Prune,
+                    Phase = early.Contains(change) ? DeploymentPhases.Change : DeploymentPhases.Prune,
                     RemovedKind = change.Kind,
                 };
             return new(change.Name, async dryRun =>
                 warnings[index] = await new RestoreWrites(dryRun, revision).RestoreAsync(change.Kind, change.Name, ct))
             {
-                After = IsRestoredService(change) ? Prerequisites(specs[change.Name], index) : [],
+                After = IsRestoredService(change) ? Prerequisites(specs[change.Name], index, indexes) : [],
             };
         }
-
-        // Its secrets, configs and jobs come first. Otherwise a service would get a secret's or config's newer
-        // version, or mistake a job's previous run for the new one.
-        int[] Prerequisites(ServiceSpec spec, int index) =>
-        [
-            .. ServiceOptions.DependsOn.Of(spec).Where(after => after.Condition == StartCondition.Completed)
-                .Select(job => (StackChangeDto.Service, job.Service))
-                .Concat(spec.Template.AllSecrets().Select(file => (StackChangeDto.Secret, file.Name)))
-                .Concat(spec.Template.AllConfigs().Select(file => (StackChangeDto.Config, file.Name)))
-                .SelectMany(key => indexes[key]).Where(other => other < index),
-        ];
     }
+
+    /// <summary>Other removals run last. These run first, because a restored service takes over their data.</summary>
+    private static List<StackChangeDto> EarlyRemovals(
+        StateSnapshot state, StackRollbackDto plan, Dictionary<string, ServiceSpec> specs)
+    {
+        var restored = plan.Changes.Where(IsRestoredService)
+            .Select(change => (state.ServiceNamed(change.Name)?.Spec, specs[change.Name]));
+        var handover = new WriterHandover<ServiceSpec>(restored, Pruning.DataOf);
+        return plan.Changes.Where(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Remove }
+            && handover.Replaces(state.ServiceNamed(change.Name)?.Spec)).ToList();
+    }
+
+    /// <summary>The indexes of the earlier changes to the service's secrets, configs and awaited jobs.</summary>
+    /// <remarks>Without them it would get a newer secret or config, or take a job's old run for the new one.</remarks>
+    private static int[] Prerequisites(ServiceSpec spec, int index, ILookup<(string Kind, string Name), int> indexes) =>
+    [
+        .. ServiceOptions.DependsOn.Of(spec).Where(after => after.Condition == StartCondition.Completed)
+            .Select(job => (StackChangeDto.Service, job.Service))
+            .Concat(spec.Template.AllSecrets().Select(file => (StackChangeDto.Secret, file.Name)))
+            .Concat(spec.Template.AllConfigs().Select(file => (StackChangeDto.Config, file.Name)))
+            .SelectMany(key => indexes[key]).Where(other => other < index),
+    ];
 
     private static ApiException Refuse(
         ManagerContext manager, StackRevision revision, List<StackChangeDto> changes, WriteOrder search)

@@ -32,12 +32,14 @@ internal static class RenewalWindows
         var period = Math.Clamp((response?.RetryAfter ?? CheckPeriod).Ticks, MinPeriod.Ticks, MaxPeriod.Ticks);
         var current = row.Current! with { RenewalCheckAt = now.AddTicks(period) };
         var window = response?.Json["suggestedWindow"] ?? default;
-        if (TimeOf(window["start"]) is not { } start || TimeOf(window["end"]) is not { } end || end <= start
-            || (current.HasRenewalWindow && current.RenewAt >= start && current.RenewAt <= end))
+        if (TimeOf(window["start"]) is not { } start || TimeOf(window["end"]) is not { } end || end <= start)
+            return current;
+        if (current.HasRenewalWindow && current.RenewAt >= start && current.RenewAt <= end)
             return current;
         var lifetime = current.NotAfter - current.NotBefore;
-        var latest = current.NotAfter - lifetime / 10;
-        var earliest = row.Attempts.IsEmpty ? now : row.Attempts[^1] + (MinAge < lifetime / 3 ? MinAge : lifetime / 3);
+        var latest = current.NotAfter - lifetime / 10; // leaves time for retries
+        var minAge = MinAge < lifetime / 3 ? MinAge : lifetime / 3; // less for a short-lived certificate
+        var earliest = row.Attempts.IsEmpty ? now : row.Attempts[^1] + minAge; // counted from the last order
         var chosen = start + (end - start) * random;
         chosen = chosen > latest ? latest : chosen;
         return current with { RenewAt = chosen < earliest ? earliest : chosen, HasRenewalWindow = true };

@@ -3,10 +3,8 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
-/// <summary>
-/// Tracks what the leader has sent to one agent about its volumes: which to delete, and the signed metadata
-/// (identities) to store beside them for disaster recovery. An unchanged set is not sent again.
-/// </summary>
+/// <summary>Tracks what the leader has sent to one agent about its volumes, to skip an unchanged set.</summary>
+/// <remarks>A set has the volumes to delete, and signed metadata (identities) to store for disaster recovery.</remarks>
 internal sealed class SessionVolumes(NodeId node)
 {
     private VolumeRemovalSet _sent = new();

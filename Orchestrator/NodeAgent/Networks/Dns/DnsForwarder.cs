@@ -69,10 +69,8 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <summary>Detects a forwarding loop: whether this forwarder sent the query itself.</summary>
     internal bool HasSent(DnsQuery query) => _sent.ContainsKey((DnsQuery.Number(query.Message.Span, 0), query.Name));
 
-    /// <summary>
-    /// Queries the servers one after another without waiting for timeouts. The first NOERROR or NXDOMAIN reply wins;
-    /// otherwise the last error reply is returned, or SERVFAIL.
-    /// </summary>
+    /// <summary>Queries the servers one after another without waiting for timeouts.</summary>
+    /// <returns>the first NOERROR or NXDOMAIN reply; otherwise the last error reply, or SERVFAIL</returns>
     private async Task<byte[]> QueryStaggeredAsync(
         ImmutableArray<IPEndPoint> candidates, DnsQuery query, Func<IPEndPoint, CancellationToken, Task<byte[]?>> send,
         CancellationToken ct)

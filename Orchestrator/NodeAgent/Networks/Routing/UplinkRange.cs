@@ -28,10 +28,8 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
 
     internal bool IsIpv6 => Host.AddressFamily == AddressFamily.InterNetworkV6;
 
-    /// <summary>
-    /// The SNAT address of the host's own connections to the HTTP proxy, if their source is a trusted proxy.
-    /// <see cref="Host"/> is unsuitable: tasks and containers also have that source when they dial their host.
-    /// </summary>
+    /// <summary>The SNAT address of the host's connections to the HTTP proxy, if from a trusted proxy.</summary>
+    /// <remarks>Not <see cref="Host"/>: tasks and containers also have that source when they dial their host.</remarks>
     internal IPAddress TrustedSource => Translate(IPAddress.Parse(IsIpv6 ? "fd77::4" : "169.254.77.4"));
 
     internal int LinkPrefix => IsIpv6 ? 126 : 30;

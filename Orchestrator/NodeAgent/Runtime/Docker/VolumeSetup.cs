@@ -8,10 +8,8 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <param name="NeedsGroup">the volume must be owned by the task's fsGroup</param>
 internal sealed record HostVolume(Mount Mount, string Directory, bool NeedsMode, bool NeedsGroup = false);
 
-/// <summary>
-/// Applies Kubernetes' fsGroup and the world-writable mode to a task's volumes, through their directories on the host.
-/// It makes no engine call for a task that needs neither these nor a subpath.
-/// </summary>
+/// <summary>Applies Kubernetes' fsGroup and the world-writable mode to the host directories of volumes.</summary>
+/// <remarks>It makes no engine call for a task that needs neither these nor a subpath.</remarks>
 internal sealed class VolumeSetup(EngineClient client)
 {
     private static readonly TimeSpan CreationTimeout = TimeSpan.FromSeconds(50);
@@ -19,7 +17,7 @@ internal sealed class VolumeSetup(EngineClient client)
     public static bool IsNeeded(RuntimeTask task) => task.Container.Mounts.Any(mount => IsNeeded(task, mount));
 
     /// <summary>Runs before the container is created. Creates missing volumes, as the engine would.</summary>
-    /// <returns>the volumes to set up; omits those of plugins or with driver options: they are unmounted</returns>
+    /// <returns>the volumes to set up, except those of plugins or with driver options, which are not mounted</returns>
     /// <exception cref="RuntimeException">Rejected: a directory that must be changed is inaccessible</exception>
     public async Task<ImmutableArray<HostVolume>> LocateAsync(RuntimeTask task, CancellationToken ct)
     {

@@ -2,10 +2,8 @@ using System.ComponentModel;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// The periodic inspection of all tasks. It finds unreported changes, kills tasks whose shim was killed, and restores
-/// the resolver and hosts mounts of tasks with their own network.
-/// </summary>
+/// <summary>Periodically inspects all tasks: finds unreported changes, and kills tasks whose shim was killed.</summary>
+/// <remarks>It also restores the resolver and hosts mounts of tasks with their own network.</remarks>
 internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, ContainerObservation> observe)
 {
     private Dictionary<string, ContainerObservation> _last = new(StringComparer.Ordinal);

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>The target's end of a volume move: lists its files, then applies each sync pass. Synchronous.</summary>
+/// <summary>The target's end of a volume move. Like rsync, lists its files, then applies passes. Synchronous.</summary>
 internal sealed class VolumeReceiver(
     TransferHost host, VolumeTransferStreamRequest request, TransferChannel channel, CancellationToken ct)
 {
@@ -19,7 +19,7 @@ internal sealed class VolumeReceiver(
 
     public void Run()
     {
-        channel.Send(Done);
+        channel.Send(Done); // each step is acknowledged with Done
         if (channel.Receive() is not { Kind: VolumeFrameKind.Start } start)
             throw new InvalidDataException("the transfer did not begin with its start command");
         _directories = channel.Wait(host.PrepareAsync(request, ct));
@@ -28,7 +28,7 @@ internal sealed class VolumeReceiver(
         try
         {
             roots.AddRange(_directories.Select(TreeCalls.OpenRoot));
-            readable.AddRange(roots.Select(TreeCalls.OpenForReading));
+            readable.AddRange(roots.Select(TreeCalls.OpenForReading)); // for FlushFileSystem
             SendIndex(roots, start);
             for (var isFinal = false; !isFinal;)
             {
@@ -36,7 +36,7 @@ internal sealed class VolumeReceiver(
                     isFinal = new TreeReceiver(root, channel.Reader, Report).Run();
                 channel.KeepAliveDuring(() => readable.ForEach(TreeCalls.FlushFileSystem));
                 foreach (var volume in isFinal ? request.Volumes : [])
-                    channel.Wait(host.LocateUnusedAsync(volume, ct));
+                    channel.Wait(host.LocateUnusedAsync(volume, ct)); // fails if a container uses the volume
                 channel.Send(Done);
             }
         }
@@ -61,7 +61,7 @@ internal sealed class VolumeReceiver(
 
     private void Report(int bytes)
     {
-        channel.ReportProgress(0);
+        channel.ReportProgress(0); // shows the manager that the transfer has not stalled
         if ((_bytesSinceCheck += Math.Max(bytes, BytesPerFile)) < SpaceCheckBytes)
             return;
         _bytesSinceCheck = 0;

@@ -114,24 +114,8 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         var dirtyBytes = 0;
         while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
         {
-            var block = _buffer.AsSpan(0, input.ReadCount(_buffer.Length));
-            var offset = input.ReadInt64();
-            if (operation == TreeOperation.Write)
-            {
-                var hash = input.ReadHash();
-                input.BaseStream.ReadExactly(block);
-                if (TreeWire.Hash(block) != hash)
-                    throw TreeWire.Invalid("a block does not match its hash");
-            }
-            else if (operation != TreeOperation.Punch)
-                throw TreeWire.Invalid("an instruction is unknown");
-            else if (TreeCalls.PunchHole(content, offset, block.Length))
-                continue;
-            else
-                block.Clear();
-            progress(block.Length);
-            RandomAccess.Write(content, block, offset);
-            if ((dirtyBytes += block.Length) < WriteBackBytes)
+            dirtyBytes += ApplyBlock(operation, content);
+            if (dirtyBytes < WriteBackBytes)
                 continue;
             TreeCalls.BeginWriteBack(content);
             dirtyBytes = 0;
@@ -143,6 +127,29 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         // Small files are left to the flush, which merges their writes.
         if (dirtyBytes > TreeWire.BlockBytes)
             TreeCalls.BeginWriteBack(content);
+    }
+
+    /// <returns>the bytes written; 0 for a punched hole</returns>
+    private int ApplyBlock(TreeOperation operation, SafeFileHandle content)
+    {
+        var block = _buffer.AsSpan(0, input.ReadCount(_buffer.Length));
+        var offset = input.ReadInt64();
+        if (operation == TreeOperation.Write)
+        {
+            var hash = input.ReadHash();
+            input.BaseStream.ReadExactly(block);
+            if (TreeWire.Hash(block) != hash)
+                throw TreeWire.Invalid("a block does not match its hash");
+        }
+        else if (operation != TreeOperation.Punch)
+            throw TreeWire.Invalid("an instruction is unknown");
+        else if (TreeCalls.PunchHole(content, offset, block.Length))
+            return 0;
+        else
+            block.Clear(); // no hole could be punched, so zeros are written
+        progress(block.Length);
+        RandomAccess.Write(content, block, offset);
+        return block.Length;
     }
 
     private void ApplySpecial(SafeFileHandle parent, string name)
@@ -157,7 +164,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         TreeMetadata.Apply(input, file, _buffer);
     }
 
-    /// <param name="remaining">names of the original's path below <paramref name="directory"/></param>
+    /// <param name="remaining">the unread path components of the hard link's target, below the directory</param>
     private void ApplyLink(SafeFileHandle parent, string name, SafeFileHandle directory, int remaining)
     {
         var next = input.ReadName();

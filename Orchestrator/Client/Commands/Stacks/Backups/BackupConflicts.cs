@@ -19,8 +19,9 @@ internal static class BackupConflicts
         var stored = state.Backups ?? [];
         var rotated = steps.Secrets.Where(file => file.Kind == FileStepKind.Replace).Select(file => file.Name)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        var locked = stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).ToList();
-        if (locked.Find(item => item.Stack is not null && item.Status!.Any(status => status.LastBackup is not null))
+        // A restic repository needs its old password: an error for a stack's policy with backups, else a warning.
+        var atRisk = stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).ToList();
+        if (atRisk.Find(item => item.Stack is not null && item.Status!.Any(status => status.LastBackup is not null))
             is { } declared)
             throw new CliException(
                 ExitCode.Conflict, $"{PasswordChange(declared)}, so nothing was sent", null,
@@ -28,7 +29,7 @@ internal static class BackupConflicts
                 + run.Hints.Apply($"swarmnet secret update {declared.Repository.PasswordSecret} FILE"));
         string[] warnings =
         [
-            .. locked.Select(policy => $"{PasswordChange(policy)}: an existing repository needs restic key add first"),
+            .. atRisk.Select(policy => $"{PasswordChange(policy)}: an existing repository needs restic key add first"),
             .. steps.Backups.SelectMany(step => WarningsOf(step, stored)),
             .. steps.RemovedBackups.Select(RemovalWarning),
             .. steps.UndeclaredBackups.Select(policy => $"the backup policy of volume {policy.Volume} is no longer in "

@@ -4,9 +4,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// Replaces bind mounts of paths relative to the Compose file, such as <c>./data</c> (the path's "name"), which the
-/// nodes do not have. A path that tasks write to becomes a volume, populated with the local files. Any other becomes an
-/// upload: a secret with the local files, mounted read-only. A root is one such volume or upload.
+/// Replaces bind mounts (uses) of paths relative to the Compose file, which the nodes do not have. A path's name is its
+/// relative form, such as <c>./data</c>. A path that tasks write to becomes a volume, populated with the local files.
+/// Any other becomes an upload: a secret with the local files, mounted read-only. A root is one such volume or upload.
 /// </summary>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
@@ -130,18 +130,16 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             return deployed.UploadsOf(name).Any();
         var writers = deployed.WritersOf(volume).ToList();
         var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any();
-        if (!tree.HasFiles || !allWritersAddedRo)
-            return false;
-        // A writer of a nested path needs the data in this volume.
-        if (uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(name, use.Name) is { Length: > 0 }
-            && !deployed.HasVolumeOf(use.Name)))
+        var nestedWriterNeedsVolume = uses.Exists(use => !use.Mount.ReadOnly
+            && PathNames.Within(name, use.Name) is { Length: > 0 } && !deployed.HasVolumeOf(use.Name));
+        if (!tree.HasFiles || !allWritersAddedRo || nestedWriterNeedsVolume)
             return false;
         _warnings.Add($"{name} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
             + "mounted again if you remove :ro");
         return true;
     }
 
-    /// <summary>A file or empty path that is already uploaded to this target needs <c>rw</c> for a volume.</summary>
+    /// <summary>A file or empty path already uploaded to this target stays an upload without <c>rw</c>.</summary>
     private bool StaysReadOnly(PathUse use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
         && (!tree.HasFiles || tree.IsFile)
         && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
@@ -171,7 +169,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             [.. VolumesInside(name).Select(item => item.Relative)]);
     }
 
-    /// <summary>A folder also shows the volumes of the paths inside it.</summary>
+    /// <summary>A folder's mount also gets the volumes inside it, unless another mount covers their target.</summary>
     private IEnumerable<PathMount> MountsFor(PathUse use)
     {
         var outer = EnclosingVolume(use.Name) ?? _roots.First(root => root.Name == use.Name);
@@ -194,9 +192,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, location) : null;
         var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
         AddNote(root, mounts, mayHaveData, isUploaded: earlier is not null);
-        // The earlier upload stays if a read-only path is missing here, or if a volume's path has no local files.
-        var keepsUpload = root.Volume is null ? tree is { Root: null, Problem: null } : !tree.HasFiles;
-        if ((earlier is not null && keepsUpload) || (root.Volume is not null && tree.IsEmpty))
+        if (HasNothingToUpload(root, isUploaded: earlier is not null))
             return earlier;
         // A volume that started without an upload never gets one.
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
@@ -207,13 +203,18 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         mounts.ForEach(mount => mount.AddMountPoints(_mounts));
         if (tree.Pack() is { } bundle)
         {
-            if (root.Volume is null && !tree.HasFiles && earlier is null)
+            if (root.Volume is null && !tree.HasFiles && earlier is null) // a read-only folder that never had files
                 secret = PathNames.EmptyFolderOf(plan.Name, name);
             return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, location);
         }
         ReportUploadFailure(root, location, mayHaveData, isUploaded: earlier is not null);
         return earlier;
     }
+
+    /// <summary>An earlier upload stays if a read-only path is missing here, or a volume's path has no files.</summary>
+    private static bool HasNothingToUpload(PathRoot root, bool isUploaded) => root.Volume is null
+        ? isUploaded && root.Tree is { Root: null, Problem: null }
+        : root.Tree.IsEmpty || (isUploaded && !root.Tree.HasFiles);
 
     private void ReportUnpopulatedVolume(PathRoot root, SourceLocation location)
     {
@@ -256,7 +257,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             _notes.Add((KnownPaths, $"{name} -> read-only upload"));
     }
 
-    /// <summary>The first uploader's ids are kept, so that another user's checkout replaces no task.</summary>
+    /// <summary>A numeric container user, else the owner of the earlier upload, else that of the local files.</summary>
+    /// <remarks>The earlier owner is kept, so that another user's checkout replaces no task.</remarks>
     private FileTargetDto OwnerOf(PathMount mount)
     {
         var users = mount.Root.Volume is null

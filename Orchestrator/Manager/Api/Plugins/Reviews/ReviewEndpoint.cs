@@ -12,10 +12,8 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Plugins.Reviews;
 
-/// <summary>
-/// Runs admission for a stack's service before deployment. Unlike the other previews, it accepts a spec whose
-/// networks, secrets, configs or namespace do not exist yet.
-/// </summary>
+/// <summary>Runs admission for a stack's service before deployment.</summary>
+/// <remarks>Unlike in other previews, the spec's networks, secrets, configs and namespace need not exist yet.</remarks>
 internal static class ReviewEndpoint
 {
     public static void Map(IEndpointRouteBuilder routes, ApiContext context) => routes
