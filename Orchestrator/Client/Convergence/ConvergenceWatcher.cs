@@ -80,7 +80,6 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
             $"The operation continues in the background. See: swarmnet service ps {name}");
     }
 
-    /// <summary>Up to three distinct reasons why slots have not converged.</summary>
     public static string? Reasons(ServiceProgress progress)
     {
         var reasons = progress.Slots.Where(slot => slot.Reason.Length > 0)

@@ -6,7 +6,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>Reads the state of services and their tasks from the daemon.</summary>
 internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
 {
     private const int PollsBetweenNodeLists = 5;

@@ -11,10 +11,7 @@ internal sealed class CollectedOutput() : StringWriter(CultureInfo.InvariantCult
     public IReadOnlyList<string[]> Rows { get; set; } = [];
 }
 
-/// <summary>
-/// Joins the output of several contexts. Tables get a first column CONTEXT, JSON objects a field <c>Context</c>, and
-/// other lines a prefix.
-/// </summary>
+/// <summary>Joins several contexts' output, adding the context as a column, a JSON field or a line prefix.</summary>
 internal sealed class MergedOutput(TextWriter output)
 {
     private const string Field = "Context";

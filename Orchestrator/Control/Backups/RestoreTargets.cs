@@ -39,8 +39,13 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
         var usable = state.Nodes.Values.Where(node => ProblemOf(node) is null).ToList();
         var siblingNodes = names.SelectMany(name => BackupCatalog.ActiveCopies(state, ns, name))
             .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
-        if (usable.Find(node => siblingNodes.Contains(node.Id)) is { } shared)
-            return [shared];
+        return usable.Find(node => siblingNodes.Contains(node.Id)) is { } shared
+            ? [shared]
+            : Rank(usable, runs, planned);
+    }
+
+    private IEnumerable<Node> Rank(List<Node> usable, BackupRun[] runs, Func<NodeId, int>? planned)
+    {
         var succeededOn = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
         var ranked = usable.OrderBy(node => !node.IsSchedulable).ThenBy(node => planned?.Invoke(node.Id))
             .ThenBy(node => !succeededOn.Contains(node.Id)) // prefer nodes where a backup or restore has succeeded

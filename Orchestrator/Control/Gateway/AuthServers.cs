@@ -111,6 +111,7 @@ public static class AuthServers
     private static string NamespaceOf(Service site, AuthAddress address) =>
         address.Namespace is null ? site.Namespace : Namespaces.ToStored(address.Namespace);
 
+    /// <summary>Resolves a service, or a service name (like a Kubernetes Service) that has one service.</summary>
     private static (Service? Service, int Port) Find(StateSnapshot view, AuthAddress address)
     {
         if (!address.IsServiceName)
@@ -131,7 +132,6 @@ public static class AuthServers
         state.In(site.Namespace).NetworksOf(site.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
-    /// <summary>A site's resolved reference to an auth server.</summary>
     /// <param name="IsFromOldSpec">only an old spec has the address; see <see cref="ServedSpecs"/></param>
     private sealed record Link(ServiceId Site, string Url, AuthServer Server, bool IsFromOldSpec);
 }

@@ -10,7 +10,6 @@ namespace Orchestrator.Control.Scheduling;
 /// <param name="Grant">its generic resources and host ports, and the tasks that it shares with; null if none</param>
 public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null)
 {
-    /// <summary>The task's address on each of its networks.</summary>
     public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
     /// <summary>The task's local volumes, as they are to be stored with the placement.</summary>
@@ -119,16 +118,13 @@ public sealed class Scheduler
         }
     }
 
-    /// <summary>
-    /// True if no awaited event occurred and all the group's tasks have a stored reason; the group then keeps waiting.
-    /// A group that may preempt is always retried, because each decision must reserve the freed capacity again.
-    /// </summary>
+    /// <summary>The group keeps waiting if no awaited event occurred and all its tasks have a stored reason.</summary>
     private bool StaysPending(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> previous, WakeEvents occurred)
     {
         var key = (group[0].ServiceId, group[0].Revision);
         if (!previous.TryGetValue(key, out var awaited) || (awaited & occurred) != 0
-            || Priority.Of(state, group[0]).MayEvict)
+            || Priority.Of(state, group[0]).MayEvict) // each decision must reserve the preempted capacity again
             return false;
         foreach (var task in group)
             if (task.Status.Error.Length == 0)
@@ -216,7 +212,7 @@ public sealed class Scheduler
 }
 
 /// <summary>The identical tasks at indexes [<paramref name="From"/>, <paramref name="To"/>).</summary>
-/// <param name="Since">the first task's creation time, in ticks</param>
+/// <param name="Since">the first task's creation time, in ticks; 0 during an update, to sort first</param>
 internal readonly record struct TaskGroup(SchedulingRequest Request, long Since, int From, int To)
     : IComparable<TaskGroup>
 {

@@ -10,6 +10,7 @@ public static class DeployedImages
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 
+    /// <summary>Fills in the new revision's rolled-back images, and which of its images came from builds.</summary>
     /// <param name="current">the new revision, with the images that its own deployment has built</param>
     public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> all)
     {
@@ -33,9 +34,9 @@ public static class DeployedImages
             if (redeployed.Contains(service.Spec.Name) || !earlier.TryGetValue(service.Spec.Name, out var old))
                 return null;
             var image = service.Spec.Template.Container.Image;
-            if (restored is not null)
+            if (restored is not null) // a rollback: remember the image that it has not restored
                 return Of(old) == image ? null : Of(old);
-            return old.Spec.Template.Container.Image == image ? old.RolledBackImage : null;
+            return old.Spec.Template.Container.Image == image ? old.RolledBackImage : null; // until the image changes
         }
     }
 }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Runs stack deployments, and records other commands' changes. Keys are <c>NAMESPACE/STACK</c>.</summary>
+/// <summary>Runs deployments, and records other changes as stack revisions. Keys: <c>NAMESPACE/STACK</c>.</summary>
 public sealed class DeploymentController : IController
 {
     /// <summary>Docker's client changes a stack with many requests, which should become one revision.</summary>
@@ -22,7 +22,7 @@ public sealed class DeploymentController : IController
         var state = change.Snapshot;
         if (state.Format < Formats.Version05)
             return [];
-        if (change.Keys is null || before.Format < Formats.Version05)
+        if (change.Keys is null || before.Format < Formats.Version05) // a full resync, or the upgrade to 0.5
         {
             var all = state.Services.Values.Select(KeyOf).OfType<string>()
                 .Union(state.All(StoredKinds.StackRevisions).Values.Select(KeyOf).OfType<string>()).ToList();
@@ -42,11 +42,11 @@ public sealed class DeploymentController : IController
         if (recordAt <= context.Now)
         {
             if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } record)
-                return new([new Transaction { Changes = record }], context.Now);
+                return new([new Transaction { Changes = record }], context.Now); // decide again after the commit
             _unrecorded.Remove(key);
             recordAt = null;
         }
-        var routes = RouteTakeovers.Decide(context, stack);
+        var routes = RouteTakeovers.Decide(context, stack); // moves a domain's traffic once its new service is ready
         var decision = routes.Changes.IsEmpty ? DeploymentLifecycle.Advance(context, stack) : routes;
         return new(
             decision.Changes.IsEmpty ? [] : [new Transaction { Changes = decision.Changes }],
@@ -75,7 +75,7 @@ public sealed class DeploymentController : IController
                 services.Add(task.ServiceId);
         foreach (var id in services)
             keys.UnionWith(Affected(before.Service(id), state.Service(id), state));
-        keys.Remove("");
+        keys.Remove(""); // stands for a revision that is in neither state
         return keys;
     }
 

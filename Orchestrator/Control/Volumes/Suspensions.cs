@@ -5,9 +5,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Stops the containers of the tasks that mount a volume (its users) while a backup, restore or move has locked it (a
-/// hold). The tasks are not replaced, and the stop is a lease, so the node can resume them without a manager. A copy is
-/// the volume's data on one node. Pure.
+/// Stops the containers of the tasks that mount a volume, while a backup, restore or move has locked it
+/// (<see cref="VolumeHold"/>). The tasks are not replaced, and the stop is a lease, so the node can resume them without
+/// a manager. A copy is the volume's data on one node. Pure.
 /// </summary>
 public static class Suspensions
 {
@@ -17,7 +17,7 @@ public static class Suspensions
     /// <summary>A node resumes a task this long after the last renewal. It outlasts a change of leader.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
 
-    /// <summary>Suspends the users of the copies. Evicts unstarted ones, and those on nodes before 0.4.</summary>
+    /// <summary>Suspends the tasks that mount the copies. Evicts unstarted ones, and those on pre-0.4 nodes.</summary>
     public static ImmutableArray<Change> StopUsers(
         StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, StopPermit permit, DateTimeOffset now)
     {

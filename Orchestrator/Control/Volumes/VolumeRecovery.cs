@@ -5,11 +5,11 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Repairs the volume table after a cluster restore. A "row" is in the table; a "copy" is a volume as its node reports
-/// it, from an identity file that may be newer than the table. A copy is current (active: tasks mount it), or stale
-/// after a successor has replaced it. The highest generation (the time of that change) wins, so nodes may reconnect in
-/// any order. A "bound" copy serves all tasks, like a bound local PersistentVolume; a per-node copy serves only its
-/// slots (replicas, such as <c>db.1</c>). Pure; one instance for each decision.
+/// Repairs the volume table after a cluster restore, from the volumes that one node reports. Pure; single use.
+/// A "row" is in the table. A "copy" is the node's data, described by an identity file that may be newer than the row.
+/// Tasks mount the current (active) copy; a stale one was replaced by its successor. The highest generation (the time
+/// of that change) wins, so nodes may reconnect in any order. A bound copy serves all tasks, like a bound local
+/// PersistentVolume; a per-node copy serves only its slots (replicas, such as <c>db.1</c>).
 /// </summary>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
@@ -45,9 +45,11 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// cluster's nodes. Its high generation proves nothing, so only a user may make it current.
     /// </summary>
     private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.Fork is { } fork
-        && !state.Cluster!.Forks.Any(known => known.Id == fork)
-        && !node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
-            .Any(host => host?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= identity.Generation);
+        && !state.Cluster!.Forks.Any(known => known.Id == fork) && !WasClusterMemberAt(identity.Generation);
+
+    private bool WasClusterMemberAt(long unixMilliseconds) =>
+        node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
+            .Any(host => host?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= unixMilliseconds);
 
     private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } ns
         || state.All(StoredKinds.Namespaces).ContainsKey(ns);
@@ -83,14 +85,14 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             RecordCurrent(copy);
     }
 
-    /// <summary>The name was removed. A removal older than the copy is replaced, since the node rejects it.</summary>
+    /// <summary>The volume was deleted while the copy was unknown, so its node is told to delete it too.</summary>
     private void RecordRemoved(Volume copy, Volume tombstone)
     {
         var existing = _draft.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
         if (existing?.Generation > tombstone.Generation)
             return; // the name was used again after the removal
         if (existing is { Removal.Length: > 0 } && existing.Generation >= copy.Generation)
-            return;
+            return; // already requested; the node would reject a removal older than the copy, so that one is replaced
         _draft.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], Removal = $"{tombstone.Removal}/{copy.Id}",
@@ -112,11 +114,13 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             _draft.PutKeepingGeneration(copy);
     }
 
+    /// <summary>Activates the copy in place of the rows that conflict with it, unless the table is newer.</summary>
     private void RecordCurrent(Volume copy)
     {
         var peers = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
         var isTableNewer = peers.Any(row => row.Generation >= copy.Generation || IsRemovalOf(row, copy));
-        if (isTableNewer || (!Array.Exists(peers, row => row.IsActive) && WasResetAfter(copy)))
+        var hasActiveRow = Array.Exists(peers, row => row.IsActive);
+        if (isTableNewer || (!hasActiveRow && WasResetAfter(copy)))
             return;
         var existing = Array.Find(peers, row => row.Key == copy.Key);
         var inherited = peers.SelectMany(row => Supersede(row, copy)).ToArray();
@@ -140,7 +144,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// </summary>
     private bool WasResetAfter(Volume copy) => copy.IsBound && _draft.CopiesOf(copy.Name).Any(row =>
         row is { IsStale: true, IsIncomplete: false, IsPerNode: false } && row.Generation > copy.Generation
-        && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds());
+        && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds()); // it became stale while in the table
 
     /// <summary>Retires a row that lost to the copy, and evicts the tasks that use outdated data.</summary>
     /// <returns>the slots that the copy takes over</returns>
@@ -154,7 +158,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             _draft.PutKeepingGeneration(row with { Slots = row.Slots.RemoveRange(copy.Slots) });
             return [];
         }
-        if (row.Key != copy.Key || row.Id != copy.Id)
+        if (row.Key != copy.Key || row.Id != copy.Id) // with the same key and id, the tasks already use this data
             Evict(users, copy);
         if (!IsSame(row, copy))
             _draft.PutKeepingGeneration(row with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
@@ -173,7 +177,10 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
 
-    /// <summary>Both are on one node or would serve the same task, so at most one can be current.</summary>
-    private static bool Competes(Volume row, Volume copy) => row.IsActive && (row.NodeId == copy.NodeId
-        || (copy.IsBound ? row.IsBound || !row.Slots.IsEmpty : row.Slots.Intersect(copy.Slots).Any()));
+    /// <summary>At most one of the two can be current.</summary>
+    private static bool Competes(Volume row, Volume copy) =>
+        row.IsActive && (row.NodeId == copy.NodeId || ServeSameTask(row, copy));
+
+    private static bool ServeSameTask(Volume row, Volume copy) =>
+        copy.IsBound ? row.IsBound || !row.Slots.IsEmpty : row.Slots.Intersect(copy.Slots).Any();
 }

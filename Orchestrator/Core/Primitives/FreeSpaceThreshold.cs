@@ -2,10 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>
-/// An amount of free disk space: the smaller of a share of the disk and a size. A share alone would waste hundreds of
-/// gigabytes on a large disk. The default value is disabled.
-/// </summary>
+/// <summary>The smaller of a disk share and a size, as a share alone wastes large disks. Default: disabled.</summary>
 public readonly record struct FreeSpaceThreshold(double Percent, long Bytes)
 {
     public long BytesOf(long total) => Math.Min(Bytes, (long)(total * Percent / 100));

@@ -5,10 +5,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// Signs webhook deliveries according to https://www.standardwebhooks.com, so that its libraries can verify them. A
-/// secret is written as <c>whsec_</c> and the key in base64.
-/// </summary>
+/// <summary>Signs webhooks for https://www.standardwebhooks.com libraries. A secret is <c>whsec_BASE64</c>.</summary>
 public static class SigningSecret
 {
     private const string Prefix = "whsec_";

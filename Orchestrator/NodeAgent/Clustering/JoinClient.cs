@@ -83,6 +83,7 @@ public sealed class JoinClient(TimeProvider clock)
         string manager, LiveIdentity identity, DetachRequest request, CancellationToken ct) =>
         CallAsync(ClusterPaths.Detach, manager, identity, RecordSerializer.Serialize(request), ct);
 
+    /// <summary>Checks whether services use the volumes or images that a Docker request on this node names.</summary>
     public Task<EngineUse> ReadEngineUseAsync(
         string manager, LiveIdentity identity, EngineUseRequest request, CancellationToken ct) =>
         TimedAsync(manager, async (address, timed) =>
@@ -152,7 +153,6 @@ public sealed class JoinClient(TimeProvider clock)
     }
 }
 
-/// <summary>The details that a host sends when it joins.</summary>
 /// <param name="IdempotencyKey">see <see cref="JoinRequest.IdempotencyKey"/></param>
 public sealed record JoiningHost(string Hostname, Availability Availability, string IdempotencyKey = "")
 {

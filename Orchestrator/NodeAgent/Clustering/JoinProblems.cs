@@ -4,7 +4,6 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Clustering;
 
-/// <summary>Maps join failures to error messages.</summary>
 internal static class JoinProblems
 {
     /// <summary>Returns null for an unexpected exception.</summary>

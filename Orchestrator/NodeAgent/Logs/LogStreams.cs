@@ -7,10 +7,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Logs;
 
-/// <summary>
-/// Serves the log requests of version 0.2 managers, which have no node streams. Each request gets an upload on the
-/// session's connection, which ends with the session.
-/// </summary>
+/// <summary>Uploads each requested log within the session, for 0.2 managers, which lack node streams.</summary>
 internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners)
 {
     /// <summary>Requests above the limit get an error. Above this multiple of the limit, they are ignored.</summary>

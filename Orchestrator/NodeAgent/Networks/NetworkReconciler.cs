@@ -159,7 +159,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         try
         {
-            var repair = fullCheck && IsRepairDue();
+            var repair = fullCheck && IsRepairDue(); // a repair starts many programs, so a full check may skip it
             if (_state is null || repair || !SamePeers(_applied?.View, intent.View))
                 await EnsureRouterAsync(intent.View, ct);
             // Allow-lists come first, so that every caller that has a route is already listed.
@@ -261,6 +261,7 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     private int? DrainNotifications() => _routingChanges.Drain() + _ruleChanges.Drain();
 
+    /// <summary>Creates or repairs the router, and its connections to the host and to other nodes.</summary>
     private async Task EnsureRouterAsync(NetworkView view, CancellationToken ct)
     {
         var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : _settings.DataAddress;
@@ -269,9 +270,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         var devices = await DevicesAsync(ct);
         var (mtu, taskMtu) = MtusOf(
             await UnderlayMtu.ReadAsync(_programs, _settings.HostNetns, view, address, devices, ct), view, address);
-
-        // Behind NAT, no device has the address.
-        var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null;
+        var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null; // null behind NAT
         var link = new VxlanSpec(view.Self, DataTransport.PortOf(view), local, taskMtu);
 
         // VXLAN and WireGuard may swap ports, so an outdated link is removed before the tunnel is configured.
@@ -283,27 +282,30 @@ internal sealed partial class NetworkReconciler : IDisposable
             await _router.DeleteVxlanAsync(ct);
         }
         await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
-        if (seen.IsUp && _link is not null)
-            await _router.RepairHostAsync(ct);
-        else
-            await _router.EnsureAsync(seen.Exists, ct);
-        // sn0 is the host's end of the veth pair to the router.
-        var uplink = seen.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
-        await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
+        await EnsureUplinkAsync(seen, devices, ct);
         if (!keepsLink)
             await _router.CreateVxlanAsync(link, ct);
         else if (seen.VxlanAlias != $"{link}")
             await _router.SetVxlanMtuAsync(link, ct);
         if (!seen.Exists || !keepsLink)
-        {
-            _state = null;
-            _generation++;
-        }
+            (_state, _generation) = (null, _generation + 1); // all routes and rules must be applied again
         if (!seen.Exists)
             LogRouterCreated(_logger, _router.Netns);
         else if (!seen.IsUp || string.IsNullOrEmpty(seen.VxlanAlias))
             LogRouterRepaired(_logger);
         (_link, DeviceMtu) = (link, mtu);
+    }
+
+    /// <summary>Sets up the router and its uplink: the veth pair to the host, whose end there is sn0.</summary>
+    private async Task EnsureUplinkAsync(
+        RouterObservation seen, ImmutableArray<HostDevice> devices, CancellationToken ct)
+    {
+        if (seen.IsUp && _link is not null)
+            await _router.RepairHostAsync(ct);
+        else
+            await _router.EnsureAsync(seen.Exists, ct);
+        var uplink = seen.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
+        await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
     }
 
     /// <summary>Raises both MTUs if tasks could not use IPv6. The host then fragments the longest packets.</summary>
@@ -339,11 +341,18 @@ internal sealed partial class NetworkReconciler : IDisposable
         _state = wanted;
         _obsoleteChains.ExceptWith(wanted.Chains.Keys);
         _obsoleteChains.UnionWith(change.RemovedChains);
+        await UpdateConntrackAsync(intent, wanted, redirected, fullCheck, ct);
+    }
+
+    /// <summary>New rules affect only new connections, so the conntrack entries of existing ones must follow.</summary>
+    private async Task UpdateConntrackAsync(
+        NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected, bool fullCheck, CancellationToken ct)
+    {
         await ResetStaleUdpFlowsAsync(intent.View, ct);
         var primaries = PrimaryRoutes.Moved(_flowsView, intent.View);
-        if (HaveTasksLeft(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
-            || (fullCheck && redirected.Count > 0))
-            await MoveClientsAsync(intent, wanted, redirected, primaries, ct);
+        var mayHaveUnusedRoutes = fullCheck && redirected.Count > 0;
+        if (HaveTasksLeft(intent.View) || primaries.Count > 0 || _flows.HasPendingResets || mayHaveUnusedRoutes)
+            await MoveClientsAsync(intent, state, redirected, primaries, ct);
         else
             _flowsView = intent.View;
     }
@@ -402,22 +411,15 @@ internal sealed partial class NetworkReconciler : IDisposable
             view.Tasks.Values.Where(task => !task.Serves && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
         known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Addresses)));
-        var former = AddressesOf((_flowsView ?? view).Tasks.Values.SelectMany(task => task.Addresses));
-        former.UnionWith(redirected);
-        former.UnionWith(_flows.ScheduledServers);
+        var isToRemovedTask = RemovedTaskFilter(intent, known, redirected);
         var unused = redirected.ToHashSet(); // the routes to delete, unless a connection turns out to use them
         redirected.ExceptWith(known); // a new task may have the address by now
-
-        // A previous daemon may have known other tasks in these subnets.
-        var subnets = intent.Networks
-            .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
-            .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
         try
         {
             foreach (var family in Conntrack.Families(_settings.HasIpv6))
             {
                 await _flows.RefuseOthersAsync(family, primaries, ct);
-                unused.ExceptWith(await _flows.EndAsync(family, leaving, IsRemoved, redirected, ct));
+                unused.ExceptWith(await _flows.EndAsync(family, leaving, isToRemovedTask, redirected, ct));
             }
             _flowsView = view;
         }
@@ -427,11 +429,24 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
         if (unused.Count > 0)
             await TryRemoveAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
+    }
+
+    /// <summary>Matches connections to an address that belonged to a task, and that no known task has now.</summary>
+    private Func<Flow, bool> RemovedTaskFilter(
+        NetworkIntent intent, HashSet<IPAddress> known, HashSet<IPAddress> redirected)
+    {
+        var former = AddressesOf((_flowsView ?? intent.View).Tasks.Values.SelectMany(task => task.Addresses));
+        former.UnionWith(redirected.Concat(_flows.ScheduledServers));
+        // A previous daemon may have known other tasks in these subnets.
+        var subnets = intent.Networks
+            .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
+            .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
+        return flow => !known.Contains(flow.Server) && (former.Contains(flow.Server)
+            || subnets.Any(subnet => subnet.Contains(flow.Server)) || IsViaPublishedPort(flow));
 
         // A published port may lead to a task on a network that this node is not on.
-        bool IsRemoved(Flow flow) => !known.Contains(flow.Server)
-            && (former.Contains(flow.Server) || subnets.Any(subnet => subnet.Contains(flow.Server))
-                || (flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsDnatTarget(flow.Server)));
+        static bool IsViaPublishedPort(Flow flow) =>
+            flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsDnatTarget(flow.Server);
     }
 
     private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
@@ -442,7 +457,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         var published = PublishedPorts(intent.View);
         var taken = _guard.Reserve(published, fullCheck);
-        var resolverPorts = published.SelectMany(PortGuard.ResolverPortsOf).ToHashSet();
+        var resolverPorts = published.SelectMany(PortGuard.ResolverPortsOf).ToHashSet(); // left to the host's DNS
         LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
         TakenPorts =
         [
@@ -458,15 +473,22 @@ internal sealed partial class NetworkReconciler : IDisposable
             onAllAddresses, onOneAddress, excepted, _uplink.Range4, _uplink.Range6, hasNamespaces);
         rules += HostRules.TrustedProxies(
             intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
-        if (rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing))
-            return;
+        var areCurrent =
+            rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing);
+        if (!areCurrent)
+            await WriteHostRulesAsync(rules, published.Except(taken.Keys), excepted, fullCheck, ct);
+    }
+
+    /// <param name="excepted">single addresses at which a forwarded port stays with a program on the host</param>
+    private async Task WriteHostRulesAsync(
+        string rules, IEnumerable<LocalPortKey> ports, LocalPortKey[] excepted, bool fullCheck, CancellationToken ct)
+    {
         await _programs.RunAsync(_settings.HostNetns, Nft, rules, ct);
         if (_hostListing.Length > 0 && rules == _hostRules)
             LogRulesRestored(_logger);
         try
         {
-            await _udpFlows.ResetAsync(
-                published.Except(taken.Keys), excepted, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
+            await _udpFlows.ResetAsync(ports, excepted, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
         }
         catch (NetworkException e)
         {
@@ -500,7 +522,6 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
     }
 
-    /// <summary>Whether the nodes' addresses, keys and data port are unchanged.</summary>
     private static bool SamePeers(NetworkView? before, NetworkView after) =>
         before is not null && before.Self == after.Self && before.DataPort == after.DataPort
         && before.Nodes.Values.SequenceEqual(after.Nodes.Values);

@@ -18,10 +18,7 @@ internal static class VolumeOwnership
     private const UnixFileMode Initial = (UnixFileMode)0b111_101_101;
     private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
 
-    /// <summary>
-    /// Applies <see cref="ContainerOptions.FsGroup"/> to all files, unless the root shows that this was done before.
-    /// The root changes last, so an interrupted call is repeated. It runs on a thread of its own.
-    /// </summary>
+    /// <summary>Applies the fsGroup to all files once. The root comes last, so an interrupted call is redone.</summary>
     /// <param name="name">the volume's name, for messages</param>
     /// <exception cref="RuntimeException">Rejected: a file cannot be changed</exception>
     public static Task ApplyGroupAsync(string directory, string name, int group, CancellationToken ct) =>

@@ -43,7 +43,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(session.Token, timeout.Token);
-        using var receiving = new CancellationTokenSource();
+        using var receiving = new CancellationTokenSource(); // stops the receive loop, as when the send loop fails
         var sending = Task.CompletedTask;
         context.Outbox.Restart();
         context.Lease.Restart();
@@ -158,7 +158,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
         context.Roster.Update(settings);
         context.SettingsChanged();
-        if (settings.HeartbeatPeriod < ping)
+        if (settings.HeartbeatPeriod < ping) // the connection's ping interval is fixed, so reconnect with a shorter one
             throw new SessionException($"the heartbeat period changed to {settings.HeartbeatPeriod}");
         _sendSignal.Set();
     }
@@ -180,7 +180,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         if (!set.Follows(_version))
             throw new SessionException(
                 $"missed an assignment update: received one for version {set.AppliesTo}, have {_version}");
-        context.Worker.Apply(context.Fence.Hold(set));
+        context.Worker.Apply(context.Fence.Hold(set)); // exclusive tasks do not start until there is a lease
         context.Fence.Check();
         // Only after a complete set is the manager certain to consider this node ready.
         if (set.Complete)
@@ -234,7 +234,6 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         }
     }
 
-    /// <summary>Sends the task statuses, the lease renewal and the scale-from-zero requests that are due.</summary>
     private async Task SendPendingAsync(Stream stream, CancellationToken ct)
     {
         // Once the session is over, the outbox belongs to the next one.
@@ -272,6 +271,5 @@ internal sealed record AgentSessionContext(
 
     public required UsageSampler Usage { get; init; }
 
-    /// <summary>Called when <see cref="ManagerRoster.Settings"/> has changed.</summary>
     public required Action SettingsChanged { get; init; }
 }

@@ -18,7 +18,7 @@ public sealed record TaskRecord
     /// <summary>Empty until there is a container.</summary>
     [Key(2)] public string ContainerId { get; init; } = "";
 
-    /// <summary>The runtime has accepted a start: it must not be started again.</summary>
+    /// <summary>The runtime has accepted a start, so the task must not be started again.</summary>
     [Key(3)] public bool Started { get; init; }
 
     /// <summary>The runtime has completed a stop.</summary>
@@ -51,7 +51,7 @@ public sealed record TaskRecord
     /// <summary>Why the liveness probe failed; otherwise empty.</summary>
     [Key(13)] public string LivenessError { get; init; } = "";
 
-    /// <summary>Why the node must stop the task regardless of its desired state; otherwise empty.</summary>
+    /// <summary>Why the task is fenced: the node must stop it regardless of its desired state. Empty if not.</summary>
     [Key(14)] public string Fenced { get; init; } = "";
 
     /// <summary>Boot id of the host when the task was started or, before that, assigned.</summary>
@@ -147,7 +147,7 @@ public sealed record TaskRecord
         ? this
         : this with { EndsWithHost = true, Assignment = Assignment with { Desired = TaskState.Shutdown } };
 
-    /// <summary>Carries over the fields that every later status has.</summary>
+    /// <summary>Sets the status, and carries over the fields that must outlast a status change.</summary>
     public TaskRecord WithStatus(TaskStatus next) =>
         With(EndsWithHost && next.State == TaskState.Shutdown ? TaskEnd.OnHostShutdown(next) : next);
 
@@ -157,6 +157,7 @@ public sealed record TaskRecord
         {
             Notice = Notice,
             HasUnappliedUploads = HasUnappliedUploads,
+            // A new out-of-memory kill sets the time. Otherwise, the last known one is kept.
             OutOfMemoryAt = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true }
                 ? next.Timestamp
                 : next.OutOfMemoryAt ?? Status.OutOfMemoryAt,
@@ -196,13 +197,11 @@ public sealed record TaskRecord
     public bool HasContainer(string id) =>
         ContainerId == id || (Pod is { } pod && pod.Containers.Any(container => container.ContainerId == id));
 
-    /// <summary>
-    /// Whether to send the status again after an assignment. Within a session that is needed in two cases: a restored
-    /// cluster assigns a task that has run here already, and managers of version 0.3 have dropped its image volumes.
-    /// </summary>
+    /// <summary>Whether to send the status again after an assignment with the managers' known status.</summary>
     public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !IsKnownAs(known)
-        && (isCompleteSet || !Status.ImageVolumes.IsEmpty
-            || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned));
+        && (isCompleteSet // a new session
+            || !Status.ImageVolumes.IsEmpty // managers of version 0.3 drop them
+            || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned)); // a restored cluster
 
     /// <summary>Whether this task's status adds nothing to the known status.</summary>
     public bool IsKnownAs(TaskStatus known) =>

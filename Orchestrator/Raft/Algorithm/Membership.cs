@@ -37,10 +37,7 @@ public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
     public override string ToString() => Value.ToString("x", CultureInfo.InvariantCulture);
 }
 
-/// <summary>
-/// Membership queries and single-server changes. A change affects at most one voter, so any quorum of the old
-/// membership overlaps any quorum of the new one.
-/// </summary>
+/// <summary>Single-server changes: each affects at most one voter, so old and new quorums always overlap.</summary>
 public static class MembershipChange
 {
     public static Member? Find(this Membership membership, MemberId id)
@@ -112,10 +109,7 @@ public static class MembershipChange
         Removed = before.Removed,
     };
 
-    /// <summary>
-    /// Whether the change is exactly one of: a learner added, a learner promoted, a voter demoted, a member removed, or
-    /// addresses changed. At least one voter must remain.
-    /// </summary>
+    /// <summary>One of: learner added, promotion, demotion, removal, address changes. A voter must remain.</summary>
     public static bool IsOneStepFrom(this Membership next, Membership before)
     {
         if (!next.IsWellFormed() || next.Incarnation != before.Incarnation || next.Voters() == 0)

@@ -29,7 +29,6 @@ public interface ILogDisk
     void Delete(string path);
 }
 
-/// <summary>An open file that knows its path, for messages.</summary>
 public sealed class DiskFile(string path, SafeFileHandle handle) : IDisposable
 {
     public string Path { get; } = path;

@@ -15,10 +15,10 @@ internal static class ObjectImport
     public static async Task RunAsync(
         ImportRun import, ImportState state, ObjectPlan plan, IEnumerable<ImportFinding> others, CancellationToken ct)
     {
-        var (api, sources) = (import.Run.Api, new SecretSources(import));
+        var sources = new SecretSources(import);
         var data = sources.ReadFiles(state.Old);
         var byReadable = plan.Secrets.Where(secret => !data.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
-        await import.Old.RemoveReadersAsync(ct);
+        await import.Old.RemoveReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
         import.Require(
             [
                 .. others, .. plan.Findings, .. byReadable[false].Where(plan.IsUsed).Select(SecretSources.Missing),
@@ -30,7 +30,13 @@ internal static class ObjectImport
         if (byReadable[true].ToList() is [_, ..] unread)
             foreach (var (name, value) in await sources.ReadThroughTaskAsync(state.Old, unread, ct))
                 data[name] = value;
+        await ApplyAsync(import, plan, data, ct);
+    }
 
+    private static async Task ApplyAsync(
+        ImportRun import, ObjectPlan plan, Dictionary<string, byte[]> data, CancellationToken ct)
+    {
+        var api = import.Run.Api;
         foreach (var (node, added) in plan.Labels)
         {
             import.Log($"Labeling node {NameSearch.NameOf(node)}");

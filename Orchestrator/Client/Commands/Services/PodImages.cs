@@ -28,7 +28,7 @@ internal static class PodImages
             var isSpecified = container.Image != old;
             var isNewTag = old is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(old);
             if (when == ImageFlags.Changed && !isNewTag)
-                container.Image = old;
+                container.Image = old; // the same tag keeps its pinned digest
             var shouldPin = await ImagePinning.ShouldResolveAsync(run, wrapper, when, isSpecified, isNewTag, ct);
             var header = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
             if (shouldPin)

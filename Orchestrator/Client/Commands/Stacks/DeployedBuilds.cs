@@ -17,17 +17,8 @@ internal static class DeployedBuilds
     /// <exception cref="ComposeException">the files have errors</exception>
     public static async Task<StackPlan> PlanAsync(Invocation run, ComposeInput input, CancellationToken ct)
     {
-        // The first pass collects the generated image names of services that have "build" but no "image".
         var generated = new HashSet<string>(StringComparer.Ordinal);
-        StackPlan? plan = null;
-        try
-        {
-            plan = StackPlanner.Plan(input with { IsBuildDeployed = RecordAsMissing });
-        }
-        catch (ComposeException) when (generated.Count > 0)
-        {
-            // A service without "image" is valid only if it has been built before.
-        }
+        var plan = TryPlanWithoutBuilds(input, generated);
         if (plan is { BuildableImages.Count: 0 })
             return plan;
         // With --resolve-image always, a named image is looked up again: it may come from a registry or "image push".
@@ -43,6 +34,19 @@ internal static class DeployedBuilds
                     && deployed[KeyOf(name)].MaxBy(image => image.Service == spec.Name) is { } kept)
                     UseDeployedImage(run, spec, container, kept);
         return plan;
+    }
+
+    /// <param name="generated">receives the image names of the services that have "build" but no "image"</param>
+    private static StackPlan? TryPlanWithoutBuilds(ComposeInput input, HashSet<string> generated)
+    {
+        try
+        {
+            return StackPlanner.Plan(input with { IsBuildDeployed = RecordAsMissing });
+        }
+        catch (ComposeException) when (generated.Count > 0)
+        {
+            return null; // such a service is valid only if it has been built before, which the cluster knows
+        }
 
         bool RecordAsMissing(string image)
         {
@@ -60,7 +64,7 @@ internal static class DeployedBuilds
     {
         container.Image = kept.Image;
         if (container != spec.TaskTemplate!.ContainerSpec)
-            return;
+            return; // an init container or a sidecar
         if (kept.Platforms is { } platforms)
             (spec.TaskTemplate.Placement ??= new PlacementDto()).Platforms ??= platforms;
         if (kept.Revision is not { } revision || kept.Service != spec.Name)

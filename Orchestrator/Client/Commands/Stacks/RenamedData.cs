@@ -11,16 +11,10 @@ internal static class RenamedData
     public static List<string> Check(StackPlan plan, StackState state, StackSteps steps)
     {
         var warnings = steps.Services.SelectMany(AbandonedVolumes).ToList();
-        // Orphans, as in Docker Compose: the stack's services that the files do not enable, and that are not pruned.
-        var orphans = (
-            from service in steps.WithPruning(plan with { DisabledServices = [] }, state).Removed
-                .ExceptBy(steps.Removed.Select(IdOf), IdOf)
-            where Runs(service.Spec)
-            from mount in DataOf(service.Spec)
-            select (mount, service.Spec)).ToLookup(pair => pair.mount, pair => pair.Spec);
+        var orphans = OrphansByMount(plan, state, steps);
         var shared =
             from step in steps.Services
-            where step.Before is null && Runs(step.Wanted)
+            where step.Before is null && Runs(step.Wanted) // a new service
             from mount in DataOf(step.Wanted)
             from old in orphans[mount]
             select new { New = step.Wanted, Old = old, mount.Source };
@@ -38,9 +32,16 @@ internal static class RenamedData
             warnings.Add($"{problem}. If you renamed it, run: swarmnet service rm {pair.Old.Name}");
         }
         return warnings;
-
-        static string IdOf(ServiceDto service) => service.Id;
     }
+
+    /// <summary>As in Docker Compose: the stack's services that the files do not enable, and are not pruned.</summary>
+    private static ILookup<(string Source, string Target), ServiceSpecDto> OrphansByMount(
+        StackPlan plan, StackState state, StackSteps steps) => (
+        from service in steps.WithPruning(plan with { DisabledServices = [] }, state).Removed
+            .ExceptBy(steps.Removed.Select(pruned => pruned.Id), candidate => candidate.Id)
+        where Runs(service.Spec)
+        from mount in DataOf(service.Spec)
+        select (mount, service.Spec)).ToLookup(pair => pair.mount, pair => pair.Spec);
 
     private static IEnumerable<string> AbandonedVolumes(ServiceStep step) =>
         from old in step.Before?.Spec.Mounts() ?? []

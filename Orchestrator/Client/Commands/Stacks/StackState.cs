@@ -108,10 +108,7 @@ internal sealed record StackState
         return changed.ToImmutable();
     }
 
-    /// <summary>
-    /// Compares a secret's data, which the API never returns. An update with unchanged labels is a no-op, and is
-    /// rejected if the data differs.
-    /// </summary>
+    /// <summary>The API never returns secret data, so this sends a no-op update, which fails if it differs.</summary>
     public static async Task<bool> HasSameDataAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {

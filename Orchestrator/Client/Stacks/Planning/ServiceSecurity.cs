@@ -39,7 +39,6 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
             {
                 service.Error(key, $"\"{Excerpt.Of(option.Text)}\": {e.Message}", option.Location);
             }
-
         return options;
     }
 
@@ -59,7 +58,6 @@ internal sealed record ServiceSecurity(PrivilegesDto? Privileges, IReadOnlyDicti
             else
                 service.Error(key, $"\"{Excerpt.Of(text)}\": expected {HostDeviceMapping.Syntax}", item.Location);
         }
-
         return string.Join(',', devices.Values);
     }
 

@@ -27,7 +27,7 @@ internal sealed class ProjectReader(
                 included.AddRange(ShortForms.List(include).Items.Select(item => Include(item, file)).OfType<YamlMap>());
             local.Add(next.Without("include"));
         }
-        var late = LateExtends.Find(local, problems);
+        var late = LateExtends.Find(local, problems); // services whose extends is resolved only after the merge
         var merged = local.Select(file => ResolveExtends(file, late))
             .Aggregate((all, next) => FileMerge.Merge(all, next));
         var model = ResolveExtends(merged, skipped: []);

@@ -14,9 +14,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
 
     public Affinity Affinity => affinity;
 
-    /// <summary>
-    /// Nothing matches yet, but the group's own tasks will. The first task may use any domain, or none could start.
-    /// </summary>
+    /// <summary>Only the group's own tasks will match, so the first may use any domain, or none could start.</summary>
     private bool AllowsAnyDomain => matchesSelf && !affinity.IsNegative
         && (affinity.Topology is null ? _nodes.Count : _domains.Count) == 0;
 
@@ -49,7 +47,6 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
             : _domains.SelectMany(domain => index.NodesIn(topology, domain));
     }
 
-    /// <summary>The nodes in the same domain as this node.</summary>
     public IEnumerable<int> NodesInDomainOf(Candidate candidate, AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)

@@ -21,7 +21,7 @@ internal sealed class NodeLoads(CandidateTable table)
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containersByNode;
     private TaskDemands _demands = new(UsageSnapshot.Empty.Typical, default);
-    private (double Cpu, double Memory, long Network)? _background;
+    private (double Cpu, double Memory, long Network)? _background; // median usage outside tasks; null if outdated
     private LoadVector _minCapacity;
 
     /// <summary>The loads are current, and each further placement of this run must be added.</summary>
@@ -72,7 +72,7 @@ internal sealed class NodeLoads(CandidateTable table)
             Epoch++;
         }
         var changed = UpdateNodes(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
-        var affectsAll = UpdateDemands(hasNewNodes);
+        var (hasNewDemands, hasNewContainers) = (UpdateDemands(hasNewNodes), UpdateStandalones());
         (_lastUsage, _weights) = (_usage, weights);
         var hasNewBackground = isNewSnapshot || hasNewNodes;
         if (hasNewBackground)
@@ -80,8 +80,8 @@ internal sealed class NodeLoads(CandidateTable table)
         foreach (var node in table.All)
         {
             var load = node.Load!;
-            var needsNewBackground = hasNewBackground && load.Reading.Sample is null;
-            if (affectsAll || changed[node.Index] || needsNewBackground)
+            var needsNewBackground = hasNewBackground && load.Reading.Sample is null; // only then is the median used
+            if (hasNewDemands || hasNewContainers || changed[node.Index] || needsNewBackground)
                 load.Baseline = Predict(node);
             if (load.Used != load.Baseline)
                 Changes.Add(node.Index);
@@ -89,7 +89,7 @@ internal sealed class NodeLoads(CandidateTable table)
         }
     }
 
-    /// <returns>whether the estimates for tasks or the standalone containers have changed</returns>
+    /// <returns>whether the estimates for tasks have changed; they depend on the smallest node's capacity</returns>
     private bool UpdateDemands(bool hasNewNodes)
     {
         var smallest = hasNewNodes
@@ -98,8 +98,13 @@ internal sealed class NodeLoads(CandidateTable table)
         var hasNewDemands = smallest != _minCapacity || !ReferenceEquals(_usage.Typical, _lastUsage?.Typical);
         if (hasNewDemands)
             (_minCapacity, _demands) = (smallest, new TaskDemands(_usage.Typical, smallest));
+        return hasNewDemands;
+    }
+
+    private bool UpdateStandalones()
+    {
         if (ReferenceEquals(_state.Standalones, _standalones))
-            return hasNewDemands;
+            return false;
         _standalones = _state.Standalones;
         _containersByNode = _standalones.IsEmpty
             ? null
@@ -107,7 +112,7 @@ internal sealed class NodeLoads(CandidateTable table)
         return true;
     }
 
-    /// <returns>for each node, whether its reading has changed</returns>
+    /// <returns>by node index, whether the node's sample or tasks (its reading) have changed</returns>
     private bool[] UpdateNodes(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
     {
         var changed = new bool[table.Count];

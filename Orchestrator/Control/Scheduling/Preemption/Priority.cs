@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>A service's scheduling priority.</summary>
 /// <param name="Level">higher comes first</param>
 /// <param name="MayEvict">its tasks may preempt tasks of strictly lower levels</param>
 public readonly record struct Priority(int Level, bool MayEvict)

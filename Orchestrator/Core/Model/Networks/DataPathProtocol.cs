@@ -2,9 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The agent pings the routers of other nodes. It sends one <see cref="DataPathReport"/>, or none if it has no router.
-/// </summary>
+/// <summary>The agent pings other nodes' routers, and sends one report, or none if it has no router.</summary>
 [MessagePackObject]
 public sealed record DataPathStreamRequest : StreamRequest
 {

@@ -28,7 +28,6 @@ public static class TaskStates
     /// <summary>The task has ended, or will never run. It can only be removed.</summary>
     public static bool IsTerminal(this TaskState state) => state > TaskState.Running;
 
-    /// <summary>The task uses resources of its node.</summary>
     public static bool HoldsResources(this TaskState state) => state is >= TaskState.Assigned and <= TaskState.Running;
 
     /// <summary>The state's name in the API and in tables.</summary>

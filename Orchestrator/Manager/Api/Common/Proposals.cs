@@ -41,7 +41,7 @@ internal static class Proposals
     {
         var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
         IReadOnlyList<BrokenReference> brokenReferences = [];
-        // Each round either commits, or yields the specs that admission plugins must review first.
+        // A round commits, or returns specs for admission plugins (like Kubernetes' admission webhooks) to review.
         for (var round = 0; round < Attempts; round++)
         {
             var pending = await RetryUnderLockAsync(manager, DecideAndCheckReferences, reviews, attempts, ct);

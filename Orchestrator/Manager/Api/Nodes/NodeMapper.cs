@@ -8,7 +8,6 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>Maps nodes for one response.</summary>
 internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
 {
     private const string OverlayPlugin = "Network/overlay";

@@ -21,12 +21,13 @@ internal static class NameChain
         var tasks = backends.TasksOf(name).Where(task => task.IsPublished && AddressOf(task).Length > 0).ToArray();
         var meshed = MeshedServices(name, address, backends, mesh);
         var rules = new StringBuilder();
-        foreach (var port in name.Spec.Ports.IsEmpty ? meshed.Select(services => services.Key) : name.Spec.Ports)
+        var forwardsAllPorts = name.Spec.Ports.IsEmpty; // then only the mesh's ports need rules of their own
+        foreach (var port in forwardsAllPorts ? meshed.Select(services => services.Key) : name.Spec.Ports)
         {
             var unmeshed = Array.FindAll(tasks, task => !meshed[port].Contains(task.Service.Id));
             var meshedCount = tasks.Length - unmeshed.Length;
-            // Without any task, the proxy still gets the connections.
-            if (meshed.Contains(port) && (meshedCount > 0 || tasks.Length == 0))
+            var usesProxy = meshed.Contains(port) && (meshedCount > 0 || tasks.Length == 0); // even without any task
+            if (usesProxy)
                 rules.Append(ShareOf(port, meshedCount)).Append(ProxyRules.Mesh(port.Port, ip, mesh.HasSocketMatch));
 
             // Tasks in the mesh get direct connections only while the proxy is down.
@@ -34,7 +35,7 @@ internal static class NameChain
             if (direct.Length > 0)
                 rules.Append(DirectRule(port, direct)).Append('\n');
         }
-        if (name.Spec.Ports.IsEmpty && tasks.Length > 0)
+        if (forwardsAllPorts && tasks.Length > 0)
             rules.Append(RouterState.Dnat("", ip, Balance(tasks, "")));
         return rules.ToString();
 
@@ -51,7 +52,7 @@ internal static class NameChain
             ? Balancing.BySource([.. among.Select(AddressOf)], ip, suffix)
             : Balancing.RoundRobin([.. among.Select(task => AddressOf(task) + suffix)], node);
 
-        // The port is matched first, so that only its connections advance the counter.
+        // Matches part/total of the connections. The port comes first, so that only its own advance the counter.
         string ShareOf(MappedPort port, int part) => part == tasks.Length ? ""
             : $"meta nfproto {family} tcp dport {port.Port} "
                 + Balancing.Share(part, tasks.Length, name.Spec.BySource, ip);

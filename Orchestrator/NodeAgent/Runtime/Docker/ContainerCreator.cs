@@ -38,19 +38,8 @@ internal sealed partial class ContainerCreator(
         if (PushedReference.IsPushed(task.Container.Image)) // pushed to the nodes instead of a registry
             body.Image = PushedReference.InEngine(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
-        if (!task.Shared.IsEmpty) // the containers whose network or volumes the task shares
-        {
-            // A task that waits for a shared container retries often: pull a missing image now, but refresh it later.
-            await _images.FetchAsync(task, ct);
-            await _shared.FindAsync(task.Shared, ct);
-        }
-        await _images.RefreshAsync(task, ct);
-        if (ImageUser.IsNeeded(task) || VolumeSetup.IsNeeded(task))
-            body.Image = await _images.FetchAsync(task, ct); // pull first, so that a failed pull creates no volume
-        if (ImageUser.IsNeeded(task))
-            body.User = ImageUser.Resolve(task, await client.RequestAsync(
-                (docker, token) => docker.Images.InspectImageAsync(body.Image!, token), ct));
-        var sources = await _shared.FindAsync(task.Shared, ct);
+        await PrepareImageAsync(task, body, ct);
+        var sources = await _shared.FindAsync(task.Shared, ct); // containers whose network or volumes the task shares
         ContainerMapper.AddShared(body.HostConfig!, sources);
         Dictionary<string, EndpointSettings> toConnect = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
@@ -70,6 +59,23 @@ internal sealed partial class ContainerCreator(
         return id;
     }
 
+    /// <summary>Pulls the image if needed before the creation, and resolves the user that depends on it.</summary>
+    private async Task PrepareImageAsync(RuntimeTask task, CreateContainerParameters body, CancellationToken ct)
+    {
+        if (!task.Shared.IsEmpty)
+        {
+            // A task that waits for a shared container retries often: pull a missing image now, but refresh it later.
+            await _images.FetchAsync(task, ct);
+            await _shared.FindAsync(task.Shared, ct);
+        }
+        await _images.RefreshAsync(task, ct);
+        if (ImageUser.IsNeeded(task) || VolumeSetup.IsNeeded(task))
+            body.Image = await _images.FetchAsync(task, ct); // pull first, so that a failed pull creates no volume
+        if (ImageUser.IsNeeded(task))
+            body.User = ImageUser.Resolve(task, await client.RequestAsync(
+                (docker, token) => docker.Images.InspectImageAsync(body.Image!, token), ct));
+    }
+
     /// <summary>Releases the subpaths of containers that were removed externally.</summary>
     /// <param name="listed">may lack a container that was created just now</param>
     public async Task ReleaseLostSubpathsAsync(IEnumerable<string> listed, CancellationToken ct)
@@ -85,7 +91,7 @@ internal sealed partial class ContainerCreator(
     {
         try
         {
-            return await CreateAsync(task, body, ct);
+            return await CreateOrAdoptAsync(task, body, ct);
         }
         catch (RuntimeException e) when (sources.Count > 0 && e.Status() is not null)
         {
@@ -97,8 +103,8 @@ internal sealed partial class ContainerCreator(
         }
     }
 
-    /// <summary>Fetches the image if it is missing, and adopts a container that already has the name.</summary>
-    private async Task<string> CreateAsync(RuntimeTask task, CreateContainerParameters body, CancellationToken ct)
+    private async Task<string> CreateOrAdoptAsync(
+        RuntimeTask task, CreateContainerParameters body, CancellationToken ct)
     {
         try
         {
@@ -106,7 +112,7 @@ internal sealed partial class ContainerCreator(
             {
                 return await SendCreateAsync(body, ct);
             }
-            catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+            catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound) // the image is missing
             {
                 body.Image = await _images.FetchAsync(task, ct);
                 return await SendCreateAsync(body, ct);
@@ -128,7 +134,6 @@ internal sealed partial class ContainerCreator(
         return created.ID;
     }
 
-    /// <summary>After a name conflict, adopts the existing container if it belongs to this task.</summary>
     private async Task<string> AdoptAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
     {
         if (await client.FindContainerAsync(task.Name, ct) is not { } existing) // the conflict had another cause

@@ -4,7 +4,6 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Lists, verifies, creates and removes the named volumes of an engine.</summary>
 internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 {
     private const int MaxIdLength = 16;

@@ -3,10 +3,7 @@ using System.ComponentModel;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// The health checks of this node's running tasks, and their last results. Not kept on disk: after a restart of the
-/// daemon a task is "starting" until its next check.
-/// </summary>
+/// <summary>Runs health checks. Results are not saved: after a daemon restart, tasks are "starting" again.</summary>
 internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, WatchedContainer> _entries = new(StringComparer.Ordinal);
@@ -96,7 +93,6 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
             {
                 // Expected after stopping.
             }
-
             _lifetime.Dispose();
         }
     }

@@ -16,7 +16,6 @@ internal enum SandboxKind
     Shared,
 }
 
-/// <summary>A task's network namespace, DNS files and mounts.</summary>
 internal sealed record SandboxPlan(SandboxKind Kind)
 {
     internal static readonly SandboxPlan Host = new(SandboxKind.Host);

@@ -13,17 +13,14 @@ internal static class ShimProcess
     /// <summary>How long an unkillable process (stuck in the kernel) may delay writing the exit code.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Leaves the daemon's session, closes inherited descriptors and ignores termination signals. Becomes a
-    /// subreaper, so that the task's orphaned processes can still be tracked.
-    /// </summary>
+    /// <summary>Leaves the daemon's session, closes inherited descriptors and ignores termination signals.</summary>
     internal static void Detach()
     {
         _ = LibC.setsid();
         _ = LibC.umask(DefaultUmask);
         foreach (var signal in TerminationSignals)
             LibC.signal(signal, LibC.SIG_IGN);
-        _ = LibC.prctl(LibC.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
+        _ = LibC.prctl(LibC.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); // so that the task's orphans can still be tracked
         Directory.SetCurrentDirectory("/");
         foreach (var entry in Directory.GetFiles("/proc/self/fd"))
             if (int.TryParse(Path.GetFileName(entry), out var fd) && fd > 2 && IsInherited(fd))

@@ -67,6 +67,7 @@ internal static partial class UnitLinks
         }
     }
 
+    /// <summary>A shared local volume always links its users. Other storage does only if one of them writes.</summary>
     private static IEnumerable<UnitLink> DataLinks(NewCluster cluster, List<OldService> services) =>
         from service in services
         from storage in TaskStorage.Of(service, cluster)
