@@ -58,7 +58,7 @@ public sealed partial class Agent : IDisposable
         _log = context.Loggers.For("Agents.Agent");
         var outbox = new StatusOutbox(context.Clock);
         _lister = new ContainerLister(context.Runtime, context.Clock);
-        RunnerTable? runners = null;
+        RunnerTable? runners = null; // dependencies are circular: callbacks use "!" for parts that are created later
         var storage = new NodeStorage(context, () => runners!.Records());
         _monitor = new EngineMonitor(context, storage, new EngineEvents
         {

@@ -8,7 +8,6 @@ internal sealed class LeaderlessTimer(NodeLoopContext context)
     private readonly RaftNodeOptions _options = context.Options;
     private long _since;
 
-    /// <summary>Resets the time without a leader while one is known.</summary>
     /// <param name="now">in ticks</param>
     public void Check(long now)
     {

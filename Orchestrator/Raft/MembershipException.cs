@@ -21,6 +21,5 @@ public enum MembershipFailure
     /// <summary>No such member, or not a change that is allowed.</summary>
     NotAllowed,
 
-    /// <summary>The leader changed meanwhile.</summary>
     LeadershipLost,
 }

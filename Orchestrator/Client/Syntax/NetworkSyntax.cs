@@ -2,7 +2,6 @@ using System.Net;
 
 namespace Orchestrator.Client.Syntax;
 
-/// <summary>Parses network attachments and the IPAM flags of a new network.</summary>
 public static class NetworkSyntax
 {
     private const string Example = "write it like my_net, or name=my_net,alias=web";

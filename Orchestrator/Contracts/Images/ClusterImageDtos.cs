@@ -48,7 +48,6 @@ public sealed record ImagePushPlanDto
     public IReadOnlyList<NodeImageResultDto> Nodes { get; set; } = [];
 }
 
-/// <summary>The outcome of an image operation on one node.</summary>
 public sealed record NodeImageResultDto
 {
     public string NodeId { get; set; } = "";

@@ -14,16 +14,18 @@ internal static class BackupOrder
     /// <returns>null if they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, BackupRun[] group)
     {
-        var pending = new Lazy<HashSet<TaskId>>(() => [.. state.All(StoredKinds.BackupRuns).Values
-            .Where(run => !run.IsFinished && run.Meta.CreatedAt <= group[0].Meta.CreatedAt + BatchWindow)
-            .Select(run => StoppedBy(state, run))
-            // A run that stops a primary too may itself be waiting.
-            .Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))
-            .SelectMany(tasks => tasks, (_, task) => task.Id)]);
+        var pending = new Lazy<HashSet<TaskId>>(() => TasksAwaitingBackup(state, group[0]));
         var stopped = group.SelectMany(run => StoppedBy(state, run)).ToArray();
         return new PrimaryLast(state, standby => !stopped.Contains(standby) && pending.Value.Contains(standby.Id))
             .ReasonToWait(stopped);
     }
+
+    /// <summary>Ignores runs that stop a primary too, because they may themselves be waiting.</summary>
+    private static HashSet<TaskId> TasksAwaitingBackup(StateSnapshot state, BackupRun first) =>
+        [.. state.All(StoredKinds.BackupRuns).Values
+            .Where(run => !run.IsFinished && run.Meta.CreatedAt <= first.Meta.CreatedAt + BatchWindow)
+            .Select(run => StoppedBy(state, run)).Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))
+            .SelectMany(tasks => tasks, (_, task) => task.Id)];
 
     private static ServiceTask[] StoppedBy(StateSnapshot state, BackupRun run)
     {

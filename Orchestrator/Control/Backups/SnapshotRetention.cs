@@ -13,7 +13,7 @@ internal sealed class SnapshotRetention(
 
     private readonly Dictionary<string, HashSet<string>> _kept = new(StringComparer.Ordinal);
 
-    /// <summary>Oldest first. Snapshots taken together are kept while any of their volumes keeps its one.</summary>
+    /// <summary>This cluster's own, oldest first. Snapshots taken together are kept while any one is kept.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
         history.IsOwn(snapshot) && !KeptBy(volume).Contains(snapshot.Id)
         && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
@@ -52,14 +52,14 @@ internal sealed class SnapshotRetention(
         var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
         // Snapshots that a restore would pick by default are counted separately, so that others cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
-        // A reset gives a volume a new data ID (lineage). Each later lineage may hold real data: keep its newest.
-        var newerLineages = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
+        // A reset gives a volume a new data ID (lineage). Those after the last good snapshot may hold real data too.
+        var newestPerLineage = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
-        // A backup of an emptied volume counts as data loss, unless an earlier snapshot has accepted the empty state.
+        // A backup of an emptied volume counts as data loss, unless a snapshot records that the user has accepted it.
         var acceptedEmpty = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =
-            [.. Retain(rules, good), .. Retain(rules, all), .. newerLineages, .. acceptedEmpty, .. recent];
+            [.. Retain(rules, good), .. Retain(rules, all), .. newestPerLineage, .. acceptedEmpty, .. recent];
         return _kept[volume] = [.. snapshots.Select(item => item.Id)];
     }
 }

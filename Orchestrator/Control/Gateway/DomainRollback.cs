@@ -10,14 +10,12 @@ namespace Orchestrator.Control.Gateway;
 /// </summary>
 internal static class DomainRollback
 {
-    /// <param name="tasks">the revision whose tasks are restored</param>
     /// <param name="merged">the current spec with the template of that revision</param>
     public static ServiceSpec Adjust(StateSnapshot state, ServiceRevision tasks, ServiceSpec merged)
     {
         if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsPolicy(label)))
             return merged;
-        // Labels can change without new tasks, so several specs share the template. "last" is the newest of them,
-        // and "routed" the newest that has domains.
+        // Labels can change without new tasks, so several revisions share the restored template. The newest applies.
         var template = TemplateIdentity.Canonical(tasks.Spec);
         var last = state.RevisionsOf(tasks.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
@@ -46,10 +44,16 @@ internal static class DomainRollback
             return spec;
         spec = RestoreLabels(
             spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
-        var items = RouteOptions.Scoped.Of(spec).RemoveAll(IsBackendTls); // the options of single hosts and paths
-        if (items.Length < RouteOptions.Scoped.Of(spec).Length || RouteOptions.Scoped.Of(last).Any(IsBackendTls))
-            spec = ScopedOptions.WithItems(spec, items.Concat(RouteOptions.Scoped.Of(last).Where(IsBackendTls)));
-        return WithRoutePorts(spec, last);
+        return WithRoutePorts(WithScopedBackendTls(spec, last), last);
+    }
+
+    /// <summary>Scoped options apply to a single host or path.</summary>
+    private static ServiceSpec WithScopedBackendTls(ServiceSpec spec, ServiceSpec last)
+    {
+        var (current, earlier) = (RouteOptions.Scoped.Of(spec), RouteOptions.Scoped.Of(last));
+        return current.Any(IsBackendTls) || earlier.Any(IsBackendTls)
+            ? ScopedOptions.WithItems(spec, current.RemoveAll(IsBackendTls).Concat(earlier.Where(IsBackendTls)))
+            : spec;
 
         static bool IsBackendTls(ScopedOption item) => item.Option == RouteOptions.BackendTls;
     }

@@ -9,7 +9,6 @@ public sealed class AddressSpace
     private readonly AddressBlock _subnet;
     private readonly (UInt128 First, UInt128 Last)[] _ranges;
 
-    /// <summary>The size of the ring, including excluded addresses.</summary>
     private readonly UInt128 _length;
 
     private readonly HashSet<UInt128> _excluded;

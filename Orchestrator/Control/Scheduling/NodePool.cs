@@ -2,7 +2,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// A scheduler cache of the eligible nodes, best first, for all groups (batches of identical pending tasks) with the
-/// same <see cref="PoolKey"/>. It is reused across scheduling runs; a new pool gives the same results.
+/// same <see cref="PoolKey"/>. Between runs it replays the table's change log (Journal) instead of being rebuilt.
+/// A new pool would give the same results.
 /// </summary>
 /// <remarks>
 /// Most groups have one task, so ranking thousands of nodes per group would dominate the cost. Only the few nodes that
@@ -21,7 +22,6 @@ internal sealed class NodePool
     private int _loadsRead;
     private int _loadEpoch;
 
-    /// <param name="group">the first group that uses the pool</param>
     public NodePool(GroupNodes group, CandidateTable table)
     {
         (_request, _table, _journalRead) = (group.Request, table, table.Journal.Count);
@@ -56,7 +56,6 @@ internal sealed class NodePool
     /// <summary>Null if the node fails the fixed filters.</summary>
     public PlacementBranch? LeafOf(Candidate candidate) => _leaves[candidate.Index];
 
-    /// <summary>The branches that the node is in, from the root to the leaf.</summary>
     public IEnumerable<PlacementBranch> PathTo(Candidate candidate)
     {
         var branch = Root;
@@ -90,7 +89,6 @@ internal sealed class NodePool
         leaf.Nodes.Remove(leaf.Nodes.Top);
     }
 
-    /// <summary>Returns the parked nodes that still have capacity to their heaps.</summary>
     public void UnparkAll(GroupNodes group)
     {
         foreach (var node in _parked)
@@ -99,7 +97,7 @@ internal sealed class NodePool
         _parked.Clear();
     }
 
-    /// <summary>A load reorders a heap, but adds or removes no node. In a new epoch, any load may differ.</summary>
+    /// <summary>Loads only reorder heaps. A new epoch means that the list of changed loads was cleared.</summary>
     private void ApplyLoadChanges()
     {
         var loads = _table.Loads;

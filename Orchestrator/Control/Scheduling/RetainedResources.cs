@@ -34,7 +34,7 @@ internal sealed class RetainedResources
     /// <returns>the stopped task whose resources this unplaced task may take over; null if there is none</returns>
     public static ServiceTask? PredecessorOf(StateSnapshot state, ServiceTask task)
     {
-        if (task is not { NodeId: null, Run: 0, Restart: { } restart }
+        if (task is not { NodeId: null, Run: 0, Restart: { } restart } // a job's task has Run > 0
             || state.Task(restart.Replaces) is not { NodeId: not null, Desired: TaskState.Shutdown } old)
             return null;
         foreach (var stopped in AvailabilityGate.WithOwners(state, old))
@@ -42,13 +42,13 @@ internal sealed class RetainedResources
             var next = stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
             var isUpdated = next is not null && next != stopped.Revision
                 && stopped is { Eviction: null, Desired: TaskState.Shutdown };
-            if (isUpdated || VolumeHolds.EvictedByHold(stopped))
+            if (isUpdated || VolumeHolds.EvictedByHold(stopped)) // evicted for a backup, restore or move
                 return old;
         }
         return null;
     }
 
-    /// <summary>Frees the resources kept for a service, so it can be placed. The next call retakes the rest.</summary>
+    /// <summary>Frees a service's resources for its placement. The next call reserves unused ones again.</summary>
     /// <param name="isNext">whether the replacement is about to be placed</param>
     public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isNext)
     {
@@ -82,9 +82,10 @@ internal sealed class RetainedResources
     {
         var stored = _state.All(StoredKinds.VolumeMoves);
         List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(IsStoppingTasks)];
-        foreach (var move in moves)
+        // A moving task that has not ended yet also needs resources on the target node.
+        foreach (var move in moves.Where(move => move.IsBeforeSwitch))
             foreach (var task in _state.TasksOn(move.Source).Values)
-                if (move.IsBeforeSwitch && task.Status.State.HoldsResources() && IsMovedBy(move, task))
+                if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
                     Reserve(task, task, move.Target);
         foreach (var task in _state.UnplacedTasks)
         {
@@ -92,15 +93,15 @@ internal sealed class RetainedResources
                 continue;
             var move = moves.Find(candidate => IsMovedBy(candidate, old));
             Reserve(task, old, move?.Target);
-            // A move that fails returns to its source.
+            // Until its switch (cutover) to the target node, a move that fails returns to its source.
             if (move is null || move.IsBeforeSwitch)
                 Reserve(task, old, old.NodeId);
         }
     }
 
     /// <summary>
-    /// Whether the move keeps its tasks stopped. False in a dry run of the switch to the target node, which counts the
-    /// tasks itself: there the source volume is no longer locked by the move, although the move's phase is unchanged.
+    /// Whether the move keeps its tasks stopped. The lock (Hold) on the source volume is checked as well as the phase:
+    /// a dry run of the switch releases the lock without changing the phase, and counts the tasks itself.
     /// </summary>
     private bool IsStoppingTasks(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(

@@ -26,7 +26,7 @@ internal static class Failover
                 else
                     plan.TryStop(task, StopCause.NodeLost);
             if (others.Contains(slot.Key))
-                continue;
+                continue; // the slot already has a replacement
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
             plan.BumpVersion(newest); // so that the store accepts only one replacement
             Replacement.CreateFor(plan, progress, newest, Replacement.MoveRecord(newest, plan.Now));
@@ -46,6 +46,6 @@ internal static class Failover
     private static bool MayKeepUntilReplaced(TaskPlan plan, ServiceTask task) =>
         task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
         && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }
-        && (!NodeFitness.IsDrained(plan.State, task) || NodeFitness.WaitsForBudget(plan, task))
+        && (!NodeFitness.IsDrained(plan.State, task) || NodeFitness.WaitsForBudget(plan, task)) // disruption budget
         && !ServiceOptions.Exclusive.Of(plan.State.SpecOf(task));
 }

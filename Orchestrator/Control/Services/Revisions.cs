@@ -11,12 +11,11 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>A service's revision history: adding revisions, pruning them, and rolling back.</summary>
-/// <remarks>
-/// Every change of the spec adds a revision. The template revision is the one that up-to-date tasks have, like a
-/// Deployment's current ReplicaSet. A rollback that a user requests returns to <see cref="Service.PreviousRevision"/>;
-/// a failed update returns to <see cref="UpdateStatus.From"/>. <see cref="Formats"/> are feature gates.
-/// </remarks>
+/// <summary>
+/// A service's revision history. Every change of the spec adds a revision. Up-to-date tasks have the template revision,
+/// like a Deployment's current ReplicaSet. A user's rollback returns to <see cref="Service.PreviousRevision"/>, and a
+/// failed update to <see cref="UpdateStatus.From"/>. <see cref="Formats"/> gate the fields that older managers lack.
+/// </summary>
 public static class Revisions
 {
     public const string InProgress = "update in progress";
@@ -56,15 +55,11 @@ public static class Revisions
         {
             ServiceId = old.Id, Meta = ObjectMeta.New(now), Number = old.Revision + 1, Spec = next.Spec,
         };
-        var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec);
+        var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // an earlier revision with the same tasks
         var template = equivalent?.Number ?? revision.Number;
         var continues = ContinuesUpdate(old, next, template, isDeployment);
         var continued = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        // The old revision does not become the rollback target if its update is paused, or if this change
-        // (such as scaling) would hide the last one that replaced tasks.
-        var replacesNoTask = updateState == UpdateState.Updating && template == old.TemplateRevision;
-        var wasPaused = old.UpdateStatus is { State: UpdateState.Paused, From: not null };
-        var keepsTarget = continues || wasPaused || (replacesNoTask && WouldRollBackTasks(state, old));
+        var keepsTarget = continues || KeepsRollbackTarget(state, old, template, updateState);
         var previousAuth = keepsTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
         yield return Change.Update(next with
         {
@@ -184,6 +179,14 @@ public static class Revisions
             : DomainRollback.Adjust(state, before, WithTasksOf(before.Spec, service.Spec));
     }
 
+    /// <summary>Neither a paused update nor a change such as scaling may hide the earlier tasks' revision.</summary>
+    private static bool KeepsRollbackTarget(StateSnapshot state, Service old, ulong template, UpdateState updateState)
+    {
+        var wasPaused = old.UpdateStatus is { State: UpdateState.Paused, From: not null };
+        var replacesNoTask = updateState == UpdateState.Updating && template == old.TemplateRevision;
+        return wasPaused || (replacesNoTask && WouldRollBackTasks(state, old));
+    }
+
     private static bool WouldRollBackTasks(StateSnapshot state, Service service) =>
         service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
         && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
@@ -215,7 +218,6 @@ public static class Revisions
     public static UpdateStatus Promoted(UpdateStatus status) =>
         status with { State = UpdateState.Updating, Canary = 0, HasFailed = false };
 
-    /// <summary>The status with which an update or a rollback starts.</summary>
     /// <param name="service">the service before the change</param>
     /// <param name="template">the target template revision</param>
     public static UpdateStatus InitialStatus(
@@ -230,10 +232,10 @@ public static class Revisions
         var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         var repeatsRollback = template == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
-        var keepsOrigin = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
+        var keepsFrom = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
         return status with
         {
-            From = (keepsOrigin ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
+            From = (keepsFrom ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
             Slots = CountOutdatedSlots(state, service, template),
         };
     }
@@ -258,8 +260,8 @@ public static class Revisions
         var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsInProgress: true });
         if (!isUnfinished || template != old.TemplateRevision)
             return false;
-        return isDeployment || CanaryAnalysis.Applies(old)
-            || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
+        var isResubmitted = Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
+        return isDeployment || CanaryAnalysis.Applies(old) || !isResubmitted;
     }
 
     /// <summary>Preconditions: the spec's networks, secrets and configs are unchanged at the commit.</summary>

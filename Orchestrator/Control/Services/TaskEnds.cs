@@ -5,10 +5,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>Decides whether a task exit that no manager requested counts as a failure. Pure.</summary>
 public static class TaskEnds
 {
-    /// <summary>
-    /// The task has ended, and that counts against restart attempts, backoff limits and updates. The caller decides
-    /// whether a completion counts.
-    /// </summary>
+    /// <summary>The task has ended, and that counts against restart attempts, backoff limits and updates.</summary>
+    /// <remarks>The caller decides whether a completion counts.</remarks>
     public static bool CountsAsFailure(ServiceTask task) =>
         task.Status.State.IsTerminal() && StopRules.Of(CauseOf(task)).IsFailure;
 

@@ -2,16 +2,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Key prefixes of a secondary index ("claims") that finds services by what their routes depend on.</summary>
+/// <summary>Key prefixes of the store's secondary index (Claims), to find services by their ingress routes.</summary>
 public static class RouteClaims
 {
     /// <summary>Services that use an authentication service (forward auth).</summary>
     public const string OnForwardAuth = "route-auth/";
 
-    /// <summary>Services that still serve routes that they have dropped, until the new owner is ready.</summary>
+    /// <summary>Services that still serve routes removed from their spec, until the new owner is ready.</summary>
     public const string OnFormerRoutes = "route-former/";
 
-    /// <summary>Services whose earlier revisions may still get requests, and so keep their access rules.</summary>
+    /// <summary>Services whose earlier revisions may still get requests, so their access rules still apply.</summary>
     public const string OnEarlierRules = "route-earlier/";
 
     public static IEnumerable<string> Of(Service service)

@@ -3,8 +3,8 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Builds the task table of the next snapshot, and its indexes.</summary>
-/// <remarks>A task's grant lists the resource units, ports and shared tasks that it got at placement.</remarks>
+/// <summary>Builds the next snapshot's task table, with its indexes by node and by service (the contents).</summary>
+/// <remarks>A task's grant is what it was allocated at placement: resource units, ports and shared tasks.</remarks>
 public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
@@ -114,7 +114,6 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     private static bool HasFailed(ServiceTask task) =>
         task.NodeId is not null && task.Status.State is TaskState.Failed or TaskState.Rejected;
 
-    /// <summary>The fields that determine the task's contribution to node usage.</summary>
     private static (NodeId? Node, bool Holds, ulong Revision) UseOf(ServiceTask task) =>
         (task.NodeId, task.Status.State.HoldsResources(), task.Revision);
 

@@ -43,11 +43,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> services)
     {
         var withoutFailover = services.Where(service => !service.AllowsFailover).ToList();
-        foreach (var service in withoutFailover.Where(one => one.NeedsSeveralNodes && !one.Paths.IsEmpty))
-            if (state.ServiceNamed(service.Spec.Name) is null && state.Nodes.Count > 1)
-                Warnings.Add(
-                    $"{service.Spec.Name} runs on several nodes, so {service.Paths[0].Source} is bound to none: "
-                    + "each node needs its own copy. For a file, use a config instead");
+        WarnOfUnpinnable(withoutFailover.Where(service => service.NeedsSeveralNodes && !service.Paths.IsEmpty));
         foreach (var group in ServicePaths.Groups(withoutFailover.Where(service => !service.NeedsSeveralNodes)))
         {
             var unpinned = group.Where(service => !TryKeepPin(service) && !StaysUnpinned(service)).ToList();
@@ -58,6 +54,15 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         return PlacementRecords.Changes(state, _records.Values, now);
     }
 
+    private void WarnOfUnpinnable(IEnumerable<ServicePaths> services)
+    {
+        foreach (var service in services.Where(one => state.Nodes.Count > 1 && IsNew(one)))
+            Warnings.Add($"{service.Spec.Name} runs on several nodes, so {service.Paths[0].Source} is bound to none: "
+                + "each node needs its own copy. For a file, use a config instead");
+    }
+
+    private bool IsNew(ServicePaths service) => state.ServiceNamed(service.Spec.Name) is null;
+
     /// <summary>True also if the pin's node was removed: the service then waits for its data.</summary>
     private static bool MayRunOn(HostPathPin pin, ServicePaths service, StateSnapshot state) =>
         state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, service.Spec);
@@ -67,11 +72,10 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     {
         if (service.Paths.IsEmpty || HostPathPins.StoredFor(state, service.Spec) is not { Paths.IsEmpty: false } pin)
             return false;
-        var exists = state.ServiceNamed(service.Spec.Name) is not null;
+        var exists = !IsNew(service);
+        var hasSamePath = pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(p => p.Name == old.Name));
         // A confirmed pin also passes to a recreated service with the same paths. A guess must still fit the spec.
-        var isKept = pin.IsConfirmed
-            ? exists || pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(path => path.Name == old.Name))
-            : exists && MayRunOn(pin, service, state);
+        var isKept = pin.IsConfirmed ? exists || hasSamePath : exists && MayRunOn(pin, service, state);
         if (!isKept)
             return false;
         var earlier = pin.Paths.ExceptBy(service.Paths.Select(path => path.Source), path => path.Source);
@@ -88,9 +92,12 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             return false;
         if (service.Paths.IsEmpty)
             return true;
-        if (ServiceOptions.VolumeFailover.Of(stored) || HostPathPins.Of(state, stored) is not null)
-            return false;
-        // True if the running service already binds these sources, or binds others at the same targets.
+        var wasUnpinned = !ServiceOptions.VolumeFailover.Of(stored) && HostPathPins.Of(state, stored) is null;
+        return wasUnpinned && BindsSameSourcesOrTargets(stored, service);
+    }
+
+    private static bool BindsSameSourcesOrTargets(ServiceSpec stored, ServicePaths service)
+    {
         var targets = service.Spec.Template.AllMounts()
             .Where(mount => service.Paths.Any(path => path.Source == MountPaths.HostPathOf(mount)))
             .Select(mount => mount.Target).ToHashSet();
@@ -104,11 +111,9 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (service.Paths.IsEmpty && HostPathPins.StoredFor(state, service.Spec) is { IsConfirmed: true })
             return;
         var atOrigin = PinTo(origin) with { Paths = service.Paths };
-        var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
-            .Where(row => row.Pin!.IsConfirmed || state.ServiceNamed(row.DisplayName) is not null);
-        var sharers = _records.Values.UnionBy(stored, row => row.Key)
-            .Where(row => row.Key != service.Key && row.Pin!.Paths.Any(service.Overlaps))
-            .OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!)).ToList();
+        // Services that share written data with this one come before those that only read the same paths.
+        var sharers = RecordsWithSamePaths(service).OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!))
+            .ToList();
         // By preference: the node of its own data, of services with the same paths, of its group, of its group's data.
         var candidates = DataNodesOf(service).Select(PinTo)
             .Concat(sharers.Select(row => row.Pin!))
@@ -118,6 +123,15 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         Put(service, pin with { Paths = service.Paths });
         if (!service.Paths.IsEmpty)
             AddWarnings(service, pin, sharers.FindAll(row => HostPathPins.ShareData(atOrigin, row.Pin!)));
+    }
+
+    /// <summary>This decision's records override stored ones. The guessed pins of removed services are void.</summary>
+    private IEnumerable<PlacementRecord> RecordsWithSamePaths(ServicePaths service)
+    {
+        var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
+            .Where(row => row.Pin!.IsConfirmed || state.ServiceNamed(row.DisplayName) is not null);
+        return _records.Values.UnionBy(stored, row => row.Key)
+            .Where(row => row.Key != service.Key && row.Pin!.Paths.Any(service.Overlaps));
     }
 
     private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> sharers)
@@ -137,14 +151,14 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private HostPathPin NewPin(ServicePaths service, List<ServicePaths> group)
     {
-        var nodes = NodesFor(group);
+        var nodes = NodesFor(group) is { Count: > 0 } forGroup ? forGroup : NodesFor([service]);
         if (nodes.Count == 0)
-            nodes = NodesFor([service]);
-        // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.
-        if (nodes.Count > 0 && group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
-            nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
-        else if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))
             return PinTo(origin);
+        // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.
+        if (group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
+            nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
+        else if (isLocal && nodes[0].Id == origin.Id)
+            return PinTo(origin); // the folder is known to be there, so there are no alternatives to try
         return PinTo(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(n => n.Id)] };
 
         (int, int) Rank(Node node) => (
@@ -160,7 +174,6 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             .OrderBy(node => node.Id != origin.Id),
     ];
 
-    /// <summary>The nodes where the service already has data.</summary>
     private IEnumerable<Node> DataNodesOf(ServicePaths service) => service.Volumes
         .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
         .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(service.Spec));

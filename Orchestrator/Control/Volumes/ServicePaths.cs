@@ -12,7 +12,6 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
 
     public ImmutableArray<ProjectPath> Paths { get; } = [.. paths];
 
-    /// <summary>The names of its local volumes.</summary>
     public ImmutableArray<string> Volumes { get; } =
     [
         .. VolumeMounts.Of(spec, new(""), slot: 1).Where(mount => VolumeMounts.IsLocal(mount.Mount))
@@ -25,7 +24,6 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
 
     public bool AllowsFailover => ServiceOptions.VolumeFailover.Of(spec);
 
-    /// <summary>Whether the spec prevents all tasks from running on one node.</summary>
     public bool NeedsSeveralNodes
     {
         get
@@ -71,8 +69,8 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
 
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
 
-    private bool MustShareNodeWith(ServicePaths other) => other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any()
-        || DependsOn(other) || other.DependsOn(this);
+    private bool MustShareNodeWith(ServicePaths other) => other.Paths.Any(Overlaps)
+        || Volumes.Intersect(other.Volumes).Any() || DependsOn(other) || other.DependsOn(this);
 
     private bool DependsOn(ServicePaths other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);
 }

@@ -5,15 +5,13 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Which tasks a node still runs although it is drained or paused, because of their volumes. Pure.</summary>
 internal static class VolumeDrains
 {
-    /// <summary>Under <c>drain --move-volumes</c>, a task stays until the volumes that it uses have moved.</summary>
+    /// <summary>Under <c>drain --move-volumes</c>, a task stays until its volumes have moved.</summary>
     public static bool KeepsTask(StateSnapshot state, Node node, ServiceTask task) =>
-        Draining.MoveRequestOf(node) is not null && task.PinnedNode is null
+        Draining.MoveRequestOf(node) is not null && task.PinnedNode is null // only global tasks are pinned
         && (HasDataOn(state, node, task) || SharesWithKeptTask(state, node, task));
 
-    /// <summary>
-    /// A task whose data is on this node may be placed there despite the node's availability or a full disk.
-    /// Otherwise a backup or a failed move would leave it stopped.
-    /// </summary>
+    /// <summary>Despite the node's availability or full disk, a task may be placed there if its data is.</summary>
+    /// <remarks>Otherwise a backup or a failed move would leave the task stopped.</remarks>
     public static bool MayPlaceOn(StateSnapshot state, Node node, ServiceTask task) =>
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
             || (node.Spec.Availability != Availability.Drain && ReplacesTaskStoppedForVolume(state, node, task)));
@@ -30,6 +28,6 @@ internal static class VolumeDrains
     /// <summary>A service with <c>--volume-failover</c> keeps a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>
         VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task).Any(mount =>
-            state.Volumes.StartingWith($"{mount.Name}/{node.Key}/").Any(row => row.Value is { IsActive: true } copy
-                && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)))));
+            state.Volumes.StartingWith($"{mount.Name}/{node.Key}/").Any(row => row.Value is { IsActive: true } volume
+                && (volume.IsBound || volume.Slots.Contains(state.NameOf(task))))); // all tasks' data, or this slot's
 }

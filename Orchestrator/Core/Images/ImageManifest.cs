@@ -7,7 +7,6 @@ namespace Orchestrator.Core.Images;
 /// <param name="Config">the digest of a single image's config blob, which has its platform; empty for a list</param>
 internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatform> Platforms, string Config)
 {
-    /// <summary>The Docker and OCI media types of manifests and manifest lists.</summary>
     public static readonly ImmutableArray<string> Types =
     [
         "application/vnd.docker.distribution.manifest.v2+json",

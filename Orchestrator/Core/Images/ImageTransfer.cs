@@ -62,49 +62,54 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     /// cannot load a prefix of the archive.
     /// </summary>
     /// <param name="tag">a valid image reference, which needs no escaping in JSON</param>
-    /// <param name="blobs">
-    /// null for Docker's format. For an OCI archive, the blobs of the omitted layers; the received ones are appended.
-    /// </param>
+    /// <param name="blobs">null for Docker's format; for OCI, the omitted layers. Received ones are appended.</param>
     /// <param name="reserve">called with the length of each layer before it is written</param>
-    /// <param name="progressed">called after each chunk</param>
     public async Task WriteArchiveAsync(
         Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action progressed,
         CancellationToken ct)
     {
-        using var hash = blobs is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var buffer = new byte[ChunkBytes];
+        using var blobHash = blobs is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         int? mismatch = null;
         for (var layer = OmittedLayers; layer < Config.Layers.Length; layer++)
         {
             var length = await ReadNumberAsync(input, MaxLayerBytes, ct);
             reserve(length);
-            using var content = VerifiesLayers ? new LayerHash() : null;
-            var mediaType = OciLayout.MediaTypeOf([]);
+            using var diffHash = VerifiesLayers ? new LayerHash() : null; // of the uncompressed layer (diff ID)
             // The digest is not known yet. containerd stores each file by its content, regardless of its name.
             await output.WriteAsync(FileHeader($"{layer}.tar", length), ct);
-            for (var left = length; left > 0; left -= ChunkBytes)
-            {
-                var chunk = buffer.AsMemory(0, (int)Math.Min(ChunkBytes, left));
-                await input.ReadExactlyAsync(chunk, ct);
-                if (left == length)
-                    mediaType = OciLayout.MediaTypeOf(chunk.Span);
-                hash?.AppendData(chunk.Span);
-                if (content is not null)
-                    await content.AppendAsync(chunk, ct);
-                await output.WriteAsync(chunk, ct);
-                progressed();
-            }
+            var mediaType = await CopyLayerAsync(input, output, length, blobHash, diffHash, progressed, ct);
             await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct); // pads to a whole tar block
             blobs?.Add(new LayerBlob(
-                Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(hash!.GetHashAndReset())}",
+                Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(blobHash!.GetHashAndReset())}",
                 length));
-            if (content is not null && await content.FinishAsync() != Config.Layers[layer])
+            if (diffHash is not null && await diffHash.FinishAsync() != Config.Layers[layer])
                 mismatch ??= layer; // reported after the last layer, when the sender reads the reply
         }
         if (mismatch is not null)
             throw new InvalidDataException($"layer {mismatch + 1} does not match its digest: "
                 + "the layers of a private image must be intact, and plain or gzip-compressed");
         await WriteMetadataAsync(output, tag, blobs, ct);
+    }
+
+    private static async Task<string> CopyLayerAsync(
+        Stream input, Stream output, long length, IncrementalHash? blobHash, LayerHash? diffHash, Action progressed,
+        CancellationToken ct)
+    {
+        var buffer = new byte[ChunkBytes];
+        var mediaType = OciLayout.MediaTypeOf([]);
+        for (var left = length; left > 0; left -= ChunkBytes)
+        {
+            var chunk = buffer.AsMemory(0, (int)Math.Min(ChunkBytes, left));
+            await input.ReadExactlyAsync(chunk, ct);
+            if (left == length)
+                mediaType = OciLayout.MediaTypeOf(chunk.Span); // the first bytes reveal the compression
+            blobHash?.AppendData(chunk.Span);
+            if (diffHash is not null)
+                await diffHash.AppendAsync(chunk, ct);
+            await output.WriteAsync(chunk, ct);
+            progressed();
+        }
+        return mediaType;
     }
 
     private async Task WriteMetadataAsync(Stream output, string tag, List<LayerBlob>? blobs, CancellationToken ct)
@@ -125,10 +130,8 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
         return [("config.json", Config.Bytes.ToArray()), ("manifest.json", Encoding.UTF8.GetBytes(manifest))];
     }
 
-    /// <summary>
-    /// <see cref="TarWriter"/> cannot stream a file without seeking. The size is binary, as in GNU tar, because octal
-    /// digits end at 8 GiB.
-    /// </summary>
+    /// <summary>Written by hand, because <see cref="TarWriter"/> cannot stream a file without seeking.</summary>
+    /// <remarks>The size is binary, as in GNU tar, because octal digits end at 8 GiB.</remarks>
     private static byte[] FileHeader(string name, long length)
     {
         var header = new byte[TarBlock];

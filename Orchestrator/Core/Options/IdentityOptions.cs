@@ -4,7 +4,6 @@ using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The <see cref="ServiceOptions"/> for replicas with a stable identity.</summary>
 public static class IdentityOptions
 {
     public static readonly ServiceOption<bool> Ordered = new("swarmnet.ordered", Switch, "false")

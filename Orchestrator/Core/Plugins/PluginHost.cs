@@ -14,7 +14,6 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
     private readonly Lock _lock = new();
     private readonly List<PluginRunner> _locals = [];
 
-    /// <summary>The task that stops each plugin's previous runner, by plugin name.</summary>
     private readonly Dictionary<string, Task> _stops = new(StringComparer.Ordinal);
 
     private volatile RunnerSet _current = new([]);
@@ -101,7 +100,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
                 if (current.Find(plugin.Name) is { } runner && runner.Record.Meta.Version >= plugin.Meta.Version
                     && await runner.CallAsync(request, timeout, ct) is { } response)
                     return response;
-                await current.Replaced.Task.WaitAsync(linked.Token);
+                await current.Replaced.Task.WaitAsync(linked.Token); // no runner has this version yet, or it stopped
             }
         }, ct);
 

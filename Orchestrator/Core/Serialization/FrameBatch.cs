@@ -28,7 +28,6 @@ public sealed class FrameBatch : IBufferWriter<byte>
         BinaryPrimitives.WriteInt32BigEndian(_bytes.AsSpan(start), Length - start - HeaderBytes);
     }
 
-    /// <summary>Empties the batch, and keeps the buffer if it is within the limit.</summary>
     public void Clear(int keptBytes)
     {
         Length = 0;

@@ -121,13 +121,10 @@ public sealed record DaemonOptions
     /// <inheritdoc cref="RaftNodeOptions.Election"/>
     public TimeSpan RaftElection { get; init; } = RaftNodeOptions.DefaultElection;
 
-    /// <summary>
-    /// Log entries after which a manager takes a Raft snapshot. A tenth of them is kept for followers that lag.
-    /// Null: the cluster's snapshot interval applies.
-    /// </summary>
+    /// <summary>Log entries between Raft snapshots; null for the cluster's snapshot interval.</summary>
+    /// <remarks>A tenth of them is kept for followers that lag.</remarks>
     public int? RaftSnapshotEntries { get; init; }
 
-    /// <param name="machineName">the default for the hostname setting</param>
     /// <exception cref="OptionException">a value cannot be used</exception>
     public static DaemonOptions From(OptionSources sources, string machineName)
     {

@@ -117,7 +117,6 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         return Directory.Exists("/sys/fs/cgroup/memory") ? 1 : 0;
     }
 
-    /// <summary>The effective (soft) limit on open files.</summary>
     private static long? OpenFiles()
     {
         var line = File.ReadLines("/proc/self/limits")

@@ -21,7 +21,6 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary>Starts, runs and stops the daemon's components.</summary>
 internal sealed partial class Daemon(HostContext context)
 {
     private readonly ILogger _logger = context.Logging.For("Hosting.Daemon");
@@ -105,7 +104,6 @@ internal sealed partial class Daemon(HostContext context)
             loops.Start("telemetry", token => TelemetryExport.RunAsync(context, node.Api, token));
     }
 
-    /// <summary>Reports readiness to systemd, waits for a signal or a fatal error, and begins the shutdown.</summary>
     private async Task RunUntilStoppedAsync(
         LoopGroup loops, LocalNode node, HostContext context, CancellationToken stop)
     {

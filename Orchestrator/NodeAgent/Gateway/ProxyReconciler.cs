@@ -22,7 +22,6 @@ internal sealed partial class ProxyReconciler(
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The longest wait for a load balancer to stop sending requests.</summary>
     private static readonly TimeSpan LoadBalancerLimit = TimeSpan.FromSeconds(45);
 
     private readonly string _directory = settings.ProxyDirectory;
@@ -64,15 +63,12 @@ internal sealed partial class ProxyReconciler(
     /// <summary>Whether the node is connected to the leader. Set it before <see cref="ApplyAsync"/>.</summary>
     internal bool IsConnected { get; set; }
 
-    private NodeContact ManagerContact
+    private NodeContact ManagerContact => (_isShuttingDown, IsConnected) switch
     {
-        get
-        {
-            if (_isShuttingDown)
-                return NodeContact.ShuttingDown;
-            return IsConnected ? NodeContact.Connected : NodeContact.NoManager;
-        }
-    }
+        (true, _) => NodeContact.ShuttingDown,
+        (false, true) => NodeContact.Connected,
+        (false, false) => NodeContact.NoManager,
+    };
 
     /// <summary>Fails external load balancers' health checks from now on, and waits until they have noticed.</summary>
     internal async Task LeaveLoadBalancersAsync(CancellationToken ct)
@@ -104,9 +100,7 @@ internal sealed partial class ProxyReconciler(
         }
     }
 
-    /// <summary>
-    /// When it returns, every proxy has applied the configuration or was killed. Failures go to <see cref="Error"/>.
-    /// </summary>
+    /// <summary>On return, every proxy is configured or was killed. Failures go to <see cref="Error"/>.</summary>
     /// <param name="desired">the desired state, whose routes are already in the kernel</param>
     internal async Task ApplyAsync(NetworkIntent desired, CancellationToken ct)
     {
@@ -143,25 +137,26 @@ internal sealed partial class ProxyReconciler(
             _config = ProxyConfigs.Of(desired, _config);
             (_desired, _serialized) = (desired, RecordSerializer.Serialize(_config));
         }
-        if (!ProxyConfigs.NeedsProxy(_config))
-        {
-            (_mesh, _pid, FailingRoutes) = (MeshRedirect.None, 0, []);
-            await _launcher.StopAsync(kills: false, ct);
-            if (Directory.Exists(_directory))
-                await ConfigureAsync(ct);
-            else
-                (_desired, _config) = (null, new ProxyConfig()); // no connection remains for a former mesh port
-            return "";
-        }
+        if (ProxyConfigs.NeedsProxy(_config))
+            return await EnsureRunningAsync(ct);
+        (_mesh, _pid, FailingRoutes) = (MeshRedirect.None, 0, []);
+        await _launcher.StopAsync(kills: false, ct);
+        if (Directory.Exists(_directory))
+            await ConfigureAsync(ct); // a proxy still drains
+        else
+            (_desired, _config) = (null, new ProxyConfig()); // no connection remains for a former mesh port
+        return "";
+    }
+
+    /// <returns>the error; empty if there is none</returns>
+    private async Task<string> EnsureRunningAsync(CancellationToken ct)
+    {
         Directory.CreateDirectory(settings.MemoryDirectory);
         Directory.CreateDirectory(_directory, OwnerOnly);
         Directory.CreateDirectory(settings.Directory);
-        var reports = await ConfigureAsync(ct);
-        FailingRoutes =
-        [
-            .. reports.Where(report => !report.IsDraining).SelectMany(report => report.FailingRoutes).Distinct()
-                .Order(StringComparer.Ordinal).Take(MaxFailingRoutes),
-        ];
+        var reports = (await ConfigureAsync(ct)).RemoveAll(report => report.IsDraining);
+        var failing = reports.SelectMany(report => report.FailingRoutes).Distinct();
+        FailingRoutes = [.. failing.Order(StringComparer.Ordinal).Take(MaxFailingRoutes)];
         var record = await _launcher.EnsureAsync(ProxyLaunch.Of(settings, router), ct);
         if (record.Pid != _pid && record.Pid != 0)
             LogRunning(logger, record.Pid);
@@ -170,9 +165,7 @@ internal sealed partial class ProxyReconciler(
             await UpdateMeshAsync(_config, ct);
         else if (!_mesh.HasFailed || !_mesh.Targets.IsEmpty)
             _mesh = MeshRedirect.None with { HasFailed = true };
-        return record.Error.Length > 0
-            ? record.Error
-            : string.Join("; ", reports.Where(report => !report.IsDraining).SelectMany(report => report.Problems));
+        return record.Error.Length > 0 ? record.Error : string.Join("; ", reports.SelectMany(one => one.Problems));
     }
 
     /// <summary>Without a new configuration, it only checks that the proxies respond.</summary>

@@ -9,7 +9,6 @@ namespace Orchestrator.NodeAgent.Images;
 /// <param name="VolumePressure">a disk that tasks write to will soon be full</param>
 internal sealed record DiskCondition(string Pressure = "", string Full = "", string VolumePressure = "");
 
-/// <summary>Compares the free space of the node's directories with its thresholds.</summary>
 internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>> directories)
 {
     /// <summary>A condition ends only this far above its threshold, so that it does not flap.</summary>

@@ -78,7 +78,6 @@ internal sealed record NetworkView
         return replacements.Length == 0 ? null : this with { Tasks = Tasks.SetItems(replacements) };
     }
 
-    /// <summary>A complete set from which this view can be rebuilt.</summary>
     internal NetworkSet ToCompleteSet() => new()
     {
         Complete = true,

@@ -6,7 +6,6 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Probes;
 
-/// <summary>A change in a task's probe status.</summary>
 /// <param name="Kind">readiness, liveness, or the role probe, which succeeds only on the primary replica</param>
 /// <param name="Reason">why the probe fails; empty if it succeeds</param>
 internal sealed record ProbeChange(ProbeOptions Kind, string Reason);
@@ -30,16 +29,12 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     private int _pid;
     private bool _hasProbed;
 
-    /// <summary>Starts or stops probing to match the container's state.</summary>
     public async Task SyncAsync(TaskAndContainer view)
     {
         if (view.Seen is InspectResult.NotInspected
             or InspectResult.Seen { Container: { State: ContainerState.Running, Pid: 0 } })
-            return;
-        var running = view.Seen is InspectResult.Seen { Container: { State: ContainerState.Running } container }
-            && !view.Task.Dropped && view.Task.Assignment.Desired < TaskState.Shutdown
-            ? container
-            : null;
+            return; // without a process id, a restart cannot be detected
+        var running = ContainerToProbe(view);
         if (_pid == (running?.Pid ?? 0))
             return;
         await StopAsync();
@@ -62,6 +57,12 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         await StopAsync();
         _stop.Dispose();
     }
+
+    private static ContainerObservation? ContainerToProbe(TaskAndContainer view) =>
+        view.Seen is InspectResult.Seen { Container: { State: ContainerState.Running } container }
+        && !view.Task.Dropped && view.Task.Assignment.Desired < TaskState.Shutdown
+            ? container
+            : null;
 
     private async Task StopAsync()
     {
@@ -90,13 +91,14 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             if (!await PollStartupAsync(startup, run, ct))
                 return;
             if (ServiceOptions.Readiness.Read(labels) is null)
-                report(new ProbeChange(ServiceOptions.Readiness, ""));
+                report(new ProbeChange(ServiceOptions.Readiness, "")); // the startup probe alone decides readiness
         }
-        await Task.WhenAll(new[] { ServiceOptions.Readiness, ServiceOptions.Liveness }
-            .Select(kind => kind.Read(labels) is { } probe ? PollAsync(kind, probe, run, ct) : Task.CompletedTask)
-            .Append(ServiceOptions.Primary.Read(labels) is { } role
-                ? PollRoleAsync(role, run, ct)
-                : Task.CompletedTask));
+        await Task.WhenAll(
+            PollIfSetAsync(ServiceOptions.Readiness), PollIfSetAsync(ServiceOptions.Liveness),
+            ServiceOptions.Primary.Read(labels) is { } role ? PollRoleAsync(role, run, ct) : Task.CompletedTask);
+
+        Task PollIfSetAsync(ProbeOptions kind) =>
+            kind.Read(labels) is { } probe ? PollAsync(kind, probe, run, ct) : Task.CompletedTask;
     }
 
     /// <summary>A probe that cannot be run counts as a failure: an unconfirmed primary must get no writes.</summary>
@@ -116,7 +118,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     }
 
     /// <summary>Probes often, but counts only one failure per interval.</summary>
-    /// <returns>false if the probe has failed</returns>
+    /// <returns>false if the probe has failed, which is reported as a liveness failure, as in Kubernetes</returns>
     private async Task<bool> PollStartupAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
     {
         await AwaitInitialDelayAsync(probe, run, ct);
@@ -153,10 +155,10 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     {
         await AwaitInitialDelayAsync(probe, run, ct);
         var tracker = new HealthTracker(probe.Timing, run.StartedAt) { RequiredSuccesses = probe.Successes };
-        var (reported, reportedAt, reasonDelay, errors) = ("", agent.Now, ReasonDelay, 0);
-        for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
+        var (last, errors) = (new LastReport("", agent.Now, ReasonDelay), 0);
+        for (var probesAtOnce = kind == ServiceOptions.Readiness; ; probesAtOnce = false)
         {
-            if (!isFirst)
+            if (!probesAtOnce)
                 await LongDelay.DelayAsync(IntervalOf(kind, probe, tracker, run, agent.Now), agent.Clock, ct);
             var result = await run.Probe(probe);
             if (result.IsSuccess is not { } isSuccess)
@@ -168,12 +170,11 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             }
             var before = tracker.Health;
             tracker = tracker.After(isSuccess, agent.Now);
-            var isNewReason = tracker.Health == ContainerHealth.Unhealthy && !isSuccess && result.Reason != reported
-                && agent.Now >= reportedAt + reasonDelay;
+            var isNewReason =
+                tracker.Health == ContainerHealth.Unhealthy && !isSuccess && last.IsOutdated(result.Reason, agent.Now);
             if (tracker.Health == before && !isNewReason)
                 continue;
-            reasonDelay = isNewReason ? reasonDelay * 2 : ReasonDelay;
-            (reported, reportedAt) = (result.Reason, agent.Now);
+            last = new LastReport(result.Reason, agent.Now, isNewReason ? last.Delay * 2 : ReasonDelay);
             report(new ProbeChange(kind, result.Reason));
         }
     }
@@ -194,7 +195,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         if (age < activationWindow)
             return Min(isCommand ? CommandInterval : ActivationInterval, probe.Timing.Interval);
         var minimum = isCommand ? CommandInterval : FastInterval;
-        return Min(age / 10 < minimum ? minimum : age / 10, probe.Timing.Interval);
+        return Min(age / 10 < minimum ? minimum : age / 10, probe.Timing.Interval); // backs off during a slow start
     }
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
@@ -203,6 +204,11 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         task.Assignment.Networks.FirstOrDefault(joined => joined.Address.Length > 0) is { } joined
             ? IPAddress.Parse(joined.Address)
             : IPAddress.Loopback;
+
+    private sealed record LastReport(string Reason, DateTimeOffset At, TimeSpan Delay)
+    {
+        public bool IsOutdated(string reason, DateTimeOffset now) => reason != Reason && now >= At + Delay;
+    }
 
     private sealed record ContainerRun(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeResult>> Probe)
     {

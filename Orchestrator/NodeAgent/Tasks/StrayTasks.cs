@@ -7,7 +7,6 @@ namespace Orchestrator.NodeAgent.Tasks;
 internal static class StrayTasks
 {
     /// <summary>Whether the task needs exclusive write access, and a stray task of its slot may still run.</summary>
-    /// <param name="others">the tasks of the node</param>
     public static bool BlockStart(IEnumerable<TaskAndContainer> others, Assignment task) =>
         WritableMounts.NeedSingleWriter(task.Template, null) && others.Any(other => IsStrayAndMayRun(other)
             && other.Task.Assignment.Namespace == task.Namespace

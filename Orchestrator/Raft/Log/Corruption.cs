@@ -1,12 +1,8 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Error messages for corrupt log data.</summary>
 internal static class Corruption
 {
-    /// <summary>
-    /// Restoring an older copy of the directory is unsafe: a member that forgets its votes and acknowledgements can
-    /// cause the loss of committed entries.
-    /// </summary>
+    /// <summary>An older copy lacks votes and acknowledgements, so restoring it can lose committed entries.</summary>
     public const string Remedy = "If the cluster has other managers: check the disk, move the raft directory away and "
         + "start the daemon; this host rejoins automatically as a new member. If this was the only manager: move the "
         + "whole data directory away and restore a backup with swarmnet restore. Do not put back an older copy "

@@ -5,7 +5,6 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>One host of a <c>machine</c> command: its SSH connection, its facts, and its failure.</summary>
-/// <param name="report">prints a line of progress</param>
 internal sealed class Machine(SshAddress address, CliContext context, Action<string> report) : IDisposable
 {
     private const string VersionPrefix = "Client: swarmnet ";

@@ -4,7 +4,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>API calls that explain, preview and rebalance task placement.</summary>
 internal static class PlacementClient
 {
     private const string Explain = "/swarmnet/v1/explain";

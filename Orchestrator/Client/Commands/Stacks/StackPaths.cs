@@ -29,16 +29,21 @@ internal static class StackPaths
         var onNodes = deployed.Bindings.Paths.Where(path => path.Confirmed && names.Contains(path.Service))
             .Concat(deployed.BindMounts(plan)).ToList();
         if (deployed.Bindings.AcceptsUploads)
-        {
-            plan = MovedPaths.KeepOldPaths(run, plan, deployed);
-            var uses = await PathSelection.ChooseAsync(run, plan, deployed, onNodes, ct);
-            var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
-            var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Rejected], ct);
-            if (synced.Count > 0)
-                uploads = new PathUploads(run, plan, deployed, uses.FindAll(use => !synced.Contains(use))).Prepare();
-            plan = await UploadModes.ReuseAsync(run, uploads.Apply(), uploads.Trees, ct);
-        }
+            plan = await ConvertToUploadsAsync(run, plan, deployed, onNodes, ct);
         return KeepBindSources(run, plan, onNodes);
+    }
+
+    private static async Task<StackPlan> ConvertToUploadsAsync(
+        Invocation run, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> onNodes, CancellationToken ct)
+    {
+        plan = MovedPaths.KeepOldPaths(run, plan, deployed);
+        var uses = await PathSelection.ChooseAsync(run, plan, deployed, onNodes, ct);
+        var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
+        // A path that is too large or unreadable for an upload stays a bind mount if a node has a copy.
+        var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Rejected], ct);
+        if (synced.Count > 0)
+            uploads = new PathUploads(run, plan, deployed, uses.FindAll(use => !synced.Contains(use))).Prepare();
+        return await UploadModes.ReuseAsync(run, uploads.Apply(), uploads.Trees, ct);
     }
 
     /// <summary>Checks the uploads after convergence, because only a volume's node knows whether it has data.</summary>
@@ -77,14 +82,13 @@ internal static class StackPaths
             var kept = SourceOf(name, old.Name, old.Source);
             if (kept == Normalize(source))
                 continue;
-            var isUnbound = old.Node.Length == 0;
             if (IsMovedLocally(run, plan.Folder, old, name, source))
             {
                 if (old.Writable && old.Name == name)
                     run.Error.WriteLine($"Warning: {name} is now {source}. The data in {kept} is not copied.");
                 continue;
             }
-            var node = isUnbound ? "its node" : $"node {old.Node}";
+            var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
             run.Error.WriteLine($"Warning: {name} stays at {kept} on {node}. To use {source} instead, "
                 + "copy the data there and deploy on that node.");
             foreach (var mount in users.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
@@ -136,32 +140,44 @@ internal static class StackPaths
                     + $"from their nodes: {string.Join(", ", paths.Values)}");
             return steps.NewFolders;
         }
-        BoundPathsDto bound;
+        if (await TryBindAsync(run, steps, request, bind) is not { } bound)
+            return steps.NewFolders;
+        var sources = paths.Keys.Select(Normalize).ToHashSet();
+        sources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
+        var elsewhere = bound.Paths.Where(path => sources.Contains(path.Source)).ToList();
+        Report(run, steps, bound, elsewhere);
+        return steps.NewFolders.RemoveAll(
+            folder => elsewhere.Exists(path => !path.Local && path.Source == Normalize(folder)));
+    }
+
+    /// <returns>null if binding is forbidden, or a manager is older than version 0.4</returns>
+    private static async Task<BoundPathsDto?> TryBindAsync(
+        Invocation run, StackSteps steps, PathBindRequestDto request,
+        Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
+    {
         try
         {
-            bound = await bind(request);
+            return await bind(request);
         }
-        // Versions before 0.4 bind no paths.
         catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
         {
-            var first = paths.Keys.Concat(steps.AbsolutePaths.Keys).First();
+            var first = request.Paths!.Keys.Concat(steps.AbsolutePaths.Keys).First();
             run.Error.WriteLine($"Warning: {first} is not bound to a node, so a task may start on a node "
                 + $"without its data: {(e.Status == 403 ? e.Message : "a manager runs an older version")}. "
                 + "Use a placement constraint.");
-            return steps.NewFolders;
+            return null;
         }
+    }
+
+    private static void Report(Invocation run, StackSteps steps, BoundPathsDto bound, List<BoundPathDto> elsewhere)
+    {
         ServiceUpdateCalls.Warn(run, bound.Warnings);
         foreach (var path in bound.Paths.Where(path => path.Writable && steps.AbsolutePaths.ContainsKey(path.Source)))
             run.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
                 + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs."));
-        var sources = paths.Keys.Select(Normalize).ToHashSet();
-        sources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
-        var elsewhere = bound.Paths.Where(path => sources.Contains(path.Source)).ToList();
         foreach (var node in elsewhere.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
             run.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
                 + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");
-        return steps.NewFolders.RemoveAll(
-            folder => elsewhere.Exists(path => !path.Local && path.Source == Normalize(folder)));
     }
 
     /// <summary>An earlier path that locates the old checkout: by name, else by nesting, else by service.</summary>
@@ -175,7 +191,7 @@ internal static class StackPaths
         static bool IsInFolder(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
     }
 
-    /// <summary>The source of a name, in the checkout where the other name has the other source.</summary>
+    /// <summary>With ./a at /srv/shop/a (the other name and source), the source of ./b is /srv/shop/b.</summary>
     private static string SourceOf(string name, string otherName, string otherSource) =>
         Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
 
@@ -194,7 +210,7 @@ internal static class StackPaths
         }
     }
 
-    /// <summary>The web UI also uses the socket, but sees no files.</summary>
+    /// <summary>The CLI runs on the daemon's host. The web UI also uses the socket, but sees no files.</summary>
     private static bool IsLocal(Invocation run, string folder) =>
         run.Address.SocketPath is not null && run.Context.PathExists(folder);
 

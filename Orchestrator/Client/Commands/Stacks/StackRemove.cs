@@ -68,7 +68,6 @@ internal static class StackRemove
             await WaitForTasksAsync(run, stack, ct);
     }
 
-    /// <summary>Lists the stack's objects in removal order.</summary>
     private static async Task<IReadOnlyList<StackItem>> ItemsAsync(Invocation run, string stack, CancellationToken ct)
     {
         var filter = StackNames.FilterJson(stack);

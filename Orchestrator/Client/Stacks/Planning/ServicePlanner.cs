@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Builds the spec of one Compose service.</summary>
 internal static class ServicePlanner
 {
     public static PlannedService Plan(string key, Section service, Stack stack)

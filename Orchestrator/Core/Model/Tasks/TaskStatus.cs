@@ -124,7 +124,6 @@ public sealed record TaskStatus
     /// <summary>The task may receive connections. A running task with an error is unready or about to stop.</summary>
     public bool IsServing => State == TaskState.Running && Error.Length == 0;
 
-    /// <summary>Replaces the error together with its details.</summary>
     public TaskStatus WithError(string error, TaskError? details = null) =>
         this with { Error = error, StoredDetails = error.Length == 0 ? null : details ?? TaskError.Other };
 
@@ -151,7 +150,6 @@ public sealed record TaskStatus
 [MessagePackObject]
 public sealed record ContainerStatus
 {
-    /// <summary>The exit code of a process that SIGKILL has ended.</summary>
     public const int KilledExitCode = 128 + 9;
 
     /// <summary>Docker: 64 hex characters. Processes: the task id.</summary>

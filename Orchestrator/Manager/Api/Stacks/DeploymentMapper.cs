@@ -9,8 +9,8 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>Describes a deployment's progress, and the images that the next one keeps. Pure.</summary>
-/// <remarks>Each state is the view of the stack's namespace.</remarks>
+/// <summary>Describes a stack deployment's progress, and the images that the next deployment reuses. Pure.</summary>
+/// <remarks>Every state snapshot here is scoped to the stack's namespace.</remarks>
 internal static class DeploymentMapper
 {
     /// <param name="revision">must have a deployment</param>
@@ -32,16 +32,14 @@ internal static class DeploymentMapper
         };
     }
 
-    /// <summary>
-    /// The images of the last successful revision, plus those of newer services unless the newest revision failed.
-    /// </summary>
+    /// <summary>The last successful revision's images, and newer services' unless the newest revision failed.</summary>
     public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
     {
         var history = new StackRevisions(state, stack);
         var last = history.LastSucceeded;
         var deployed = last is not null && history.HasFailed(history.Newest!)
             ? []
-            : history.Record(new() { Stack = stack }).Services;
+            : history.Record(new() { Stack = stack }).Services; // the stack's current services
         var built = history.All.SelectMany(revision => revision.BuiltImages).ToHashSet(StringComparer.Ordinal);
         return
         [

@@ -66,7 +66,6 @@ internal static class WebhookMapper
         Problem = Pending(hook.Progress).MaxBy(delivery => delivery.LastAttempt) is { } last ? ErrorOf(last) : null,
     };
 
-    /// <summary>Pending deliveries first, then past ones, newest first.</summary>
     public static IReadOnlyList<HookDeliveryDto> WriteDeliveries(HookProgress progress) =>
         [.. Pending(progress).Concat(progress.History.Reverse()).Select(Write)];
 

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>Runs on the leader, and checks one repository at a time.</summary>
+/// <summary>Runs <c>restic check</c> from the leader, on one backup repository at a time.</summary>
 internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
 {
     /// <summary>The delay after an inconclusive check, and the polling interval.</summary>
@@ -20,7 +20,7 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
         Debounce = Debounce,
     };
 
-    /// <summary>By target: when a check ended without a result.</summary>
+    /// <summary>By repository (target): when a check ended without a result.</summary>
     private readonly Dictionary<string, long> _inconclusive = new(StringComparer.Ordinal);
 
     public Task RunAsync(CancellationToken ct) => _loop.RunAsync(StepAsync, ct);

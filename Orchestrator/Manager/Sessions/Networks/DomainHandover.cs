@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// version 0.5, need several requests for that, and a deployment may have to remove the old owner first. Until a new
 /// owner takes the domain, nodes keep the old routes. After that, they queue requests while the new owner starts.
 /// </summary>
-/// <param name="IsTaken">the service has taken a domain, but does not serve it yet</param>
+/// <param name="IsTaken">the second phase: the service owns the domain, but does not serve it yet</param>
 internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
 {
     /// <summary>A domain that no service takes is served for this long.</summary>
@@ -37,24 +37,31 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
         return next.ToImmutable();
     }
 
+    /// <summary>The first phase covers the old and new owners; the second only the new ones that still start.</summary>
     private static IEnumerable<(string Id, DomainHandover Handover)> OfStack(
         List<Move> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
     {
         var (ns, stack) = (moves[0].From.Namespace, moves[0].From.Stack);
-        var newOwners = moves.Select(move => move.To).OfType<Service>().DistinctBy(owner => owner.Id)
-            .ToLookup(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
-        var (ownersInStack, leavesStack) = (newOwners[true], newOwners[false].Any());
+        var newOwners = moves.Select(move => move.To).OfType<Service>().DistinctBy(owner => owner.Id).ToList();
+        var ownersInStack = newOwners.FindAll(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
+        var staysInStack = ownersInStack.Count == newOwners.Count;
         var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
-        var current = ids.Select(id => before.Handovers.GetValueOrDefault(id))
-            .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
+        var current = ContinueOrBegin(ids, before, now);
         var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
-        // While a client is deploying, any domain without an owner may still get one.
-        var awaitsOwner = isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
-        if (awaitsOwner && current.IsActive(now) && !leavesStack && !hasNewPorts.Value)
+        if (AwaitsOwner(moves, isDeploying) && current.IsActive(now) && staysInStack && !hasNewPorts.Value)
             return ids.Select(id => (id, current));
         return ownersInStack.Where(owner => IsStarting(state, owner.Id))
             .Select(owner => (owner.Key, new DomainHandover(now, IsTaken: true)));
     }
+
+    /// <summary>Further changes join a first phase in progress, so that they do not restart its timeout.</summary>
+    private static DomainHandover ContinueOrBegin(List<string> ids, RouteTable before, DateTimeOffset now) =>
+        ids.Select(id => before.Handovers.GetValueOrDefault(id))
+            .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
+
+    /// <summary>While a client is deploying, any domain without an owner may still get one.</summary>
+    private static bool AwaitsOwner(List<Move> moves, bool isDeploying) =>
+        isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
     private bool IsActive(DateTimeOffset now) => Since <= now && now < Since + (IsTaken ? StartLimit : Limit);
@@ -74,7 +81,8 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
             foreach (var route in routes.ExceptBy(ownRoutes, GatewayOptions.NameOf))
             {
                 var owner = index.OwnerOf(route.Host, route.Path);
-                yield return new Move(oldOwner, owner, owner is null && service is not null && !hasNewRoute);
+                yield return new Move(
+                    oldOwner, owner, IsOnlyReleased: owner is null && service is not null && !hasNewRoute);
             }
         }
     }

@@ -16,14 +16,12 @@ internal sealed class ContainerResolvers(
 
     private static readonly TimeSpan NamespaceTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Endpoints whose namespace does not exist yet.</summary>
     private readonly ConcurrentDictionary<string, bool> _waiting = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Handles the network driver's Join call. Docker before 28 creates a new container's namespace only after this
     /// call returns, and sends no further call, so the rules are then installed by polling.
     /// </summary>
-    /// <param name="sandbox">path of the container's network namespace</param>
     /// <exception cref="NetworkException">the rules cannot be installed</exception>
     internal async Task JoinAsync(
         string endpoint, string sandbox, Attachment attachment, DnsClient? client, CancellationToken ct)

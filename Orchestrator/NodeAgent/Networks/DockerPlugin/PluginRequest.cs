@@ -12,7 +12,6 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
 
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
-    /// <param name="received">all bytes received so far</param>
     /// <returns>null if the request is incomplete</returns>
     /// <exception cref="FormatException">the request is malformed</exception>
     internal static PluginRequest? Parse(ReadOnlySpan<byte> received)
@@ -66,7 +65,6 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
         return null;
     }
 
-    /// <returns>whether the trailer is complete</returns>
     private static bool HasTrailer(ReadOnlySpan<byte> rest)
     {
         while (TakeLine(ref rest) is { } line)

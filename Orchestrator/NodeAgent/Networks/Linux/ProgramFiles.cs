@@ -9,7 +9,6 @@ internal static class ProgramFiles
     private static readonly ImmutableArray<string> Directories =
         ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-    /// <summary>The required programs, each with its Debian package.</summary>
     private static readonly ImmutableArray<(string Program, string Package)> Needed =
         [("ip", "iproute2"), ("bridge", "iproute2"), ("tc", "iproute2"), ("nft", "nftables"),
             ("conntrack", "conntrack"), ("nsenter", "util-linux")];
@@ -18,7 +17,6 @@ internal static class ProgramFiles
         .Select(directory => Path.Combine(directory, program))
         .Any(path => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0);
 
-    /// <returns>programs that are missing, each with the package to install</returns>
     internal static ImmutableArray<(string Program, string Package)> Missing(Func<string, bool> has) =>
         [.. Needed.Where(needed => !has(needed.Program))];
 }

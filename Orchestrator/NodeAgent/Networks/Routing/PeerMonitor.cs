@@ -11,7 +11,6 @@ internal sealed class PeerMonitor
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(4);
 
-    /// <summary>The numbers of the nodes that did not respond in the last round.</summary>
     private HashSet<int> _unresponsive = [];
 
     public TimeSpan NextDelay => _unresponsive.Count == 0 ? Interval : RetryInterval;
@@ -24,7 +23,6 @@ internal sealed class PeerMonitor
             .OrderBy(number => number < view.Self).ThenBy(number => number).Take(MaxPeers),
     ];
 
-    /// <param name="router">path of the router's namespace</param>
     /// <inheritdoc cref="Record"/>
     /// <exception cref="NetworkException">this host cannot send probes</exception>
     public async Task<ImmutableArray<int>> ProbeAsync(

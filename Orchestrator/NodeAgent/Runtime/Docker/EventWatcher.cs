@@ -89,10 +89,8 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
 
     private sealed class Cursor
     {
-        /// <summary>The timestamp of the latest event received.</summary>
         public long Nanoseconds { get; set; }
 
-        /// <summary>Consecutive failed connection attempts.</summary>
         public int Failures { get; set; }
 
         public bool WasConnected { get; set; }

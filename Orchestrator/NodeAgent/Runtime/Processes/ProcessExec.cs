@@ -22,7 +22,6 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
 
     private static readonly TimeSpan TaskCheckInterval = TimeSpan.FromSeconds(1);
 
-    /// <returns>the command's exit code</returns>
     internal async Task<int> RunAsync(ExecStreamRequest request, CancellationToken ct)
     {
         var account = request.User.Length == 0 ? null : FindAccount(request.User);
@@ -81,6 +80,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             name.Contains('/', StringComparison.Ordinal) && Path.Exists(name)
                 ? new StartException(Shim.NotExecutable, $"{name} is not executable")
                 : new StartException(Shim.NotFound, $"no such program: {name}"));
+        // The task's argv begins with wrapper programs, which the command needs too.
         var prefix = account is null ? task.Argv[..task.PrefixLength] : TaskAccount.PrefixFor(task, account);
         var command = task with { Argv = [.. prefix, program, .. request.Command[1..]], Env = env };
         TaskCgroup.TryWrite("/proc/self/oom_score_adj", task.OomScoreAdj.ToString(CultureInfo.InvariantCulture));
@@ -133,7 +133,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             exitedAt ??= exit.IsCompleted ? time.GetTimestamp() : null;
             var isLate = exitedAt is { } at && time.GetElapsedTime(at) > OutputGrace;
             var ready = Posix.poll(outputs, (nuint)outputs.Length, isLate ? 0 : PollMilliseconds);
-            if (isLate && (ready == 0 || bytesAfterExit > MaxBytesAfterExit))
+            if (isLate && (ready == 0 || bytesAfterExit > MaxBytesAfterExit)) // the command's own output is drained
                 return;
             for (var i = 0; ready > 0 && i < outputs.Length; i++)
             {

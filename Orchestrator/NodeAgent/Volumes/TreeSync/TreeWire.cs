@@ -106,7 +106,6 @@ internal static class TreeWire
             throw new IOException($"directories are nested more than {MaxDepth} levels deep");
     }
 
-    /// <summary>Adds the path to the failure of a call.</summary>
     public static IOException ErrorAt(IEnumerable<string> path, Exception cause)
     {
         var text = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(string.Join('/', path)));

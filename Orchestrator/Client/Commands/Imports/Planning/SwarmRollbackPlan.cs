@@ -2,7 +2,7 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>The rollback of one service to Swarm. A held task has the constraint that stopped the service.</summary>
+/// <summary>One service's rollback to Swarm. A cutover stops (holds) it by a constraint that no node meets.</summary>
 /// <param name="Record">updated with the nodes that have the data now</param>
 /// <param name="IsPerSlot">each slot has its own data, on more than one node</param>
 internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool IsPerSlot)
@@ -78,14 +78,7 @@ internal sealed class SwarmRollbackPlan
         Findings.AddRange(state.OtherClusters(cutOver));
         foreach (var service in cutOver)
             AddStep(service);
-        foreach (var added in Removed.Where(item => cutOver.TrueForAll(old => state.New.Service(old.Name) != item)))
-            Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
-                "it was added in swarmnet, and is removed with its stack"));
-        Findings.AddRange(
-            from service in state.ServicesOf(units).Except(cutOver)
-            where !state.Old.IsJob(service)
-                && state.New.Service(service.Name) is { } imported && !Removed.Contains(imported)
-            select ImportFinding.InBothSystems(service));
+        AddServiceFindings(cutOver, notCutOver: state.ServicesOf(units).Except(cutOver));
         Findings.AddRange(NewLeftovers(state.New).Where(leftover => leftover.IsStuck)
             .Select(leftover => ImportFinding.Blocker(string.Join(", ", Units), leftover.Text)));
         AddLinkFindings();
@@ -97,7 +90,6 @@ internal sealed class SwarmRollbackPlan
 
     public List<RollbackStep> Services { get; } = [];
 
-    /// <summary>The swarmnet services that the rollback removes.</summary>
     public IReadOnlyList<ServiceDto> Removed { get; }
 
     public List<ImportFinding> Findings { get; } = [];
@@ -121,10 +113,8 @@ internal sealed class SwarmRollbackPlan
             hosts.Select(_state.HostOf).OfType<string>()).Distinct();
     }
 
-    /// <summary>
-    /// Swarm would start a task next to one that an interrupted cutover is still stopping. A lost node is no reason
-    /// to wait here, since swarmnet never ran the service.
-    /// </summary>
+    /// <summary>Swarm would start a task next to one that an interrupted cutover is still stopping.</summary>
+    /// <remarks>A lost node is no reason to wait here, since swarmnet never ran the service.</remarks>
     public IEnumerable<Leftover> OldLeftovers(OldSwarm old, HostContainers engines)
     {
         var stopping = Services.Where(step => step.Old.Record!.Phase == CutoverPhase.Stopping).ToList();
@@ -135,6 +125,16 @@ internal sealed class SwarmRollbackPlan
 
     private string? HostOf(string? newId) =>
         _state.New.Nodes.FirstOrDefault(node => node.Id == newId)?.Description.Hostname;
+
+    private void AddServiceFindings(List<OldService> cutOver, IEnumerable<OldService> notCutOver)
+    {
+        foreach (var added in Removed.Where(item => cutOver.TrueForAll(old => _state.New.Service(old.Name) != item)))
+            Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
+                "it was added in swarmnet, and is removed with its stack"));
+        foreach (var service in notCutOver.Where(service => !_state.Old.IsJob(service)))
+            if (_state.New.Service(service.Name) is { } imported && !Removed.Contains(imported))
+                Findings.Add(ImportFinding.InBothSystems(service));
+    }
 
     /// <summary>Reports the units that would stay in swarmnet, but share a network, name or data with these.</summary>
     private void AddLinkFindings()
@@ -154,14 +154,7 @@ internal sealed class SwarmRollbackPlan
         var (record, imported) = (service.Record!, _state.New.Service(service.Name));
         record = record with { Removed = [.. record.Removed.Union(Removed.Select(item => item.Id))] };
         if (record.HasLeftSwarm || imported is not null) // otherwise swarmnet has not touched the data
-        {
-            var slotNodes = service.Slots.Select(slot => DataNodeOf(service, slot, imported)).ToImmutableArray();
-            record = record with
-            {
-                Phase = record.Phase == CutoverPhase.Returning ? record.Phase : CutoverPhase.Switching,
-                SlotNodes = service.IsGlobal || slotNodes.All(node => node.Length == 0) ? [] : slotNodes,
-            };
-        }
+            record = WithCurrentDataNodes(record, service, imported);
         if (imported is not null && ImageAndMounts(imported.Spec) != ImageAndMounts(service.Spec))
             Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {service.Name}", "its image or mounts "
                 + "were changed in swarmnet, and Swarm starts the earlier ones, which may not suit the present data"));
@@ -176,7 +169,17 @@ internal sealed class SwarmRollbackPlan
             + ImportState.Join(spec.Mounts().Select(mount => $" {mount.Source}:{mount.Target}"));
     }
 
-    /// <summary>A volume may have been moved, reset or restored since the cutover.</summary>
+    private CutoverRecord WithCurrentDataNodes(CutoverRecord record, OldService service, ServiceDto? imported)
+    {
+        var slotNodes = service.Slots.Select(slot => DataNodeOf(service, slot, imported)).ToImmutableArray();
+        return record with
+        {
+            Phase = record.Phase == CutoverPhase.Returning ? record.Phase : CutoverPhase.Switching,
+            SlotNodes = service.IsGlobal || slotNodes.All(node => node.Length == 0) ? [] : slotNodes,
+        };
+    }
+
+    /// <summary>Asks the volumes, which may have moved, then the slot's last task, then the cutover record.</summary>
     /// <returns>the id of the Swarm node that has the slot's data; empty if it has none</returns>
     private string DataNodeOf(OldService service, int slot, ServiceDto? imported)
     {
@@ -185,7 +188,7 @@ internal sealed class SwarmRollbackPlan
         var volumes = storages.Where(item => item.Kind == StorageKind.Local).Select(item => item.Name).ToList();
         var hosts = volumes.SelectMany(name => DataHostsOf(name, service, slot)).Distinct().ToList();
         if (storages.Count == 0 || service.IsGlobal)
-            return "";
+            return ""; // only now, because DataHostsOf also reports blockers
         if (hosts.Count == 0 && LastHostOf(imported, slot) is { } last)
             hosts.Add(last);
         var id = service.Record!.SlotNodes.ElementAtOrDefault(slot - 1) ?? "";
@@ -197,7 +200,6 @@ internal sealed class SwarmRollbackPlan
         return id.Length == 0 ? "" : CheckDataNode(service, id, volumes);
     }
 
-    /// <summary>The host of the slot's newest swarmnet task that had a container.</summary>
     private string? LastHostOf(ServiceDto? imported, int slot) => HostOf(_state.New.Tasks
         .Where(task => imported is not null && task.ServiceId == imported.Id && task.Slot == slot)
         .Where(task => task.Status.ContainerStatus?.ContainerId.Length > 0)
@@ -223,7 +225,7 @@ internal sealed class SwarmRollbackPlan
         return id;
     }
 
-    /// <summary>The hosts on which swarmnet has the slot's current data. Also reports the volume's blockers.</summary>
+    /// <summary>The hosts of the slot's current copies (a volume has one copy per node). Reports blockers.</summary>
     private IEnumerable<string> DataHostsOf(string volume, OldService service, int slot)
     {
         var subject = $"volume {volume}";
@@ -233,19 +235,21 @@ internal sealed class SwarmRollbackPlan
         var active = copies.Where(NewCluster.IsActive).ToList();
         var ofSlot = active.FindAll(copy => service.IsGlobal || copy.Slots.Contains($"{service.Name}.{slot}"));
         var current = ofSlot.Count > 0 ? ofSlot : active.FindAll(copy => !copy.PerNode);
-        // Includes the services that have no task now: scheduled jobs, and services without replicas.
-        var writers = _state.New.Services
-            .Where(item => item.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
-            .Select(item => item.Spec.Name!).ToList();
         foreach (var copy in current)
             if (copy.EngineName != volume)
                 Block(subject, $"its current data on {copy.Node} is in the Docker volume {copy.EngineName}, but Swarm "
                     + $"would mount {volume}: move it to a node that has no old copy");
-            else if (copy.UsedBy.Concat(writers)
-                .FirstOrDefault(user => Removed.All(item => item.Spec.Name != user.Split('.')[0])) is { } other)
+            else if (copy.UsedBy.Concat(WritersOf(volume)).FirstOrDefault(StaysInSwarmnet) is { } other)
                 Block(subject, $"{other} uses it in swarmnet too: remove that service, or roll it back as well");
         return current.Select(copy => copy.Node);
     }
+
+    /// <summary>Includes the services that have no task now: scheduled jobs, and services without replicas.</summary>
+    private IEnumerable<string> WritersOf(string volume) => _state.New.Services
+        .Where(item => item.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
+        .Select(item => item.Spec.Name!);
+
+    private bool StaysInSwarmnet(string user) => Removed.All(item => item.Spec.Name != user.Split('.')[0]);
 
     /// <summary>Records a finding that prevents the rollback, and returns an empty node id.</summary>
     private string Block(string subject, string text)
