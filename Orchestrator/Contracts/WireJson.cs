@@ -3,10 +3,8 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>
-/// JSON serialization of all contracts, with Docker's names. Null members are omitted unless Docker always includes
-/// them. Unknown members are ignored, and names are read case-insensitively.
-/// </summary>
+/// <summary>Serializes all contracts with Docker's names. Null members are omitted unless Docker always includes them.
+/// Unknown members are ignored.</summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata, // with converters, generated writers are never called
     PropertyNameCaseInsensitive = true,

@@ -3,7 +3,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Flags for resources, placement, logging and the replica count.</summary>
 internal static class PlacementFlags
 {
     public static IEnumerable<Option> Options() =>

@@ -5,11 +5,9 @@ namespace Orchestrator.Control.Backups;
 /// <summary>The result of listing one volume's snapshots.</summary>
 public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
-/// <summary>
-/// Decides which restic snapshots are good, for both restore and retention. Volumes that are backed up during one stop
-/// of their tasks are partners, and their snapshots form a set: a consistency group. A volume counts as replaced when
-/// its data starts over, as after a reset; see <see cref="VolumeLineage"/>. Pure.
-/// </summary>
+/// <summary>Decides which restic snapshots are good, for restore and retention. Volumes backed up during one stop of
+/// their tasks are partners; their snapshots form a set (a consistency group). A volume is "replaced" if it got other
+/// data, as after a reset, and "emptied" if it lost all its files; see <see cref="VolumeLineage"/>. Pure.</summary>
 public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
@@ -47,11 +45,11 @@ public sealed class SnapshotHistory
 
     public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
 
-    /// <returns>the partner's snapshot from the same stop; null if it is missing</returns>
+    /// <returns>the partner's snapshot in the same set; null if it is missing</returns>
     public ResticSnapshot? Match(ResticSnapshot snapshot, string partner) =>
         SnapshotNames.SetOf(snapshot) is { } set ? _bySet.GetValueOrDefault((partner, set)) : null;
 
-    /// <returns>why the snapshot is not restored by default, to follow "snapshot ID"; null if it is good</returns>
+    /// <returns>why it is not restored by default, as the rest of "snapshot ID ..."; null if it is good</returns>
     public string? DefectOf(string volume, ResticSnapshot snapshot)
     {
         if (_failed.Contains(snapshot.Id))

@@ -99,10 +99,8 @@ public static class ImageCatalog
     public static ImmutableArray<string> Needed(StateSnapshot state) =>
         [.. new InUse(state).Images().Select(use => use.Image)];
 
-    /// <summary>
-    /// The latest push of each tag that a service uses, even if not deployed yet. Removing it would make the next
-    /// deployment resolve the tag in a registry, where the name may belong to a third party.
-    /// </summary>
+    /// <summary>The latest push of each tag that a service uses, even if not deployed yet. Without it, the next
+    /// deployment would resolve the tag in a registry, where a third party may own the name.</summary>
     public static ImmutableArray<string> AwaitingDeployment(StateSnapshot state)
     {
         var tags = state.Services.Values.SelectMany(service => service.Spec.Template.AllImages())
@@ -128,7 +126,7 @@ public static class ImageCatalog
     /// <returns>empty unless the cluster has a backup policy, whose backup may have the images</returns>
     public static IEnumerable<(NodeId Node, string Image)> NeededRestores(StateSnapshot state)
     {
-        if (!state.All(StoredKinds.BackupPolicies).ContainsKey(BackupPolicy.KeyOf("", "")))
+        if (!state.All(StoredKinds.BackupPolicies).ContainsKey(BackupPolicy.KeyOf("", ""))) // the cluster's own policy
             yield break;
         var copies = Copies(state).Where(copy => !copy.Node.IsDown).ToLookup(copy => copy.Name.Digest);
         foreach (var (service, image) in CurrentUses(state).DistinctBy(use => use.Image))
@@ -177,7 +175,7 @@ public static class ImageCatalog
         }
     }
 
-    /// <summary>Whether to garbage-collect the node's images: it has disk pressure, or too many.</summary>
+    /// <summary>Whether to garbage-collect images: the node has disk pressure, or too many (a label each).</summary>
     public static bool NeedsCollection(Node node)
     {
         var labels = node.Description.EngineLabels;

@@ -2,16 +2,13 @@ using MessagePack;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// The cluster's recent events, in order. They are replicated so that the next leader has them too, but they do not
-/// affect the state machine's decisions. Immutable.
-/// </summary>
+/// <summary>The cluster's recent events, in order. They are replicated for the next leader, but never affect the state
+/// machine's decisions. Immutable.</summary>
 public sealed class EventLog
 {
     public static readonly TimeSpan MaxAge = TimeSpan.FromHours(24);
 
-    /// <summary>The maximum number of events, about 10 MiB.</summary>
-    public const int Limit = 20_000;
+    public const int Limit = 20_000; // events; about 10 MiB
 
     public static EventLog Empty { get; } =
         new(ArraySegment<ClusterEvent>.Empty, EventCursor.Start, DateTimeOffset.MinValue);
@@ -30,7 +27,6 @@ public sealed class EventLog
     /// <summary>The time of the newest event, even if it was dropped.</summary>
     public DateTimeOffset NewestAt => _events.Count == 0 ? LastDroppedAt : _events[^1].At;
 
-    /// <summary>An empty log that starts after the index.</summary>
     public static EventLog After(ulong index, DateTimeOffset at) =>
         new(ArraySegment<ClusterEvent>.Empty, EventCursor.After(index), at);
 
@@ -39,7 +35,6 @@ public sealed class EventLog
     public EventImage ToImage() =>
         new() { Events = [.. _events], LastDropped = LastDropped, LastDroppedAt = LastDroppedAt };
 
-    /// <summary>Appends events, and drops those beyond the age or count limit.</summary>
     public EventLog With(IReadOnlyList<ClusterEvent> appended)
     {
         if (appended.Count == 0)

@@ -3,16 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Restores a database dump into a new copy of a volume (a copy is the volume's data on one node). Only a running
-/// database can load a dump, so the service is switched to the new, empty copy first. Pure.
-/// </summary>
-/// <remarks>
-/// <see cref="Begin"/> makes the new copy active (tasks mount it) and the earlier one stale (kept, but unused). A hold
-/// locks both. Tasks on the new copy are isolated: they get no traffic. After the load, <see cref="Complete"/> ends the
-/// isolation; after a failure, <see cref="Undo"/> returns to the earlier copy. A copy's generation is a timestamp that
-/// identifies the newest copy. Nodes store it beside the data, but not yet for a copy that is loading.
-/// </remarks>
+/// <summary>Restores a database dump into a new copy of a volume (a copy is the volume's data on one node). Only a
+/// running database can load a dump, so the service is switched to the new, empty copy first. Pure.
+/// <para><see cref="Begin"/> makes the new copy active (tasks mount it) and the earlier one stale (kept, but unused).
+/// A lock (hold) covers both. Tasks on the new copy are isolated: they get no traffic. After the load,
+/// <see cref="Complete"/> ends the isolation; after a failure, <see cref="Undo"/> returns to the earlier copy.</para>
+/// A draft collects one transaction's volume changes. A copy's slots are the replicas bound to it. Its generation is a
+/// timestamp that identifies the newest copy; nodes store it beside the data, but not while it is loading.</summary>
 public static class DumpLoads
 {
     /// <summary>The earlier copy keeps its generation, so that a failed load does not make it look newer.</summary>
@@ -50,10 +47,8 @@ public static class DumpLoads
         return EvictIsolated(state, [loading], now);
     }
 
-    /// <summary>
-    /// Undoes the unfinished loads after the cluster state was restored from a backup. Both copies get the lowest
-    /// generation, so the generations that nodes report select the new copy again if its load has succeeded since.
-    /// </summary>
+    /// <summary>Undoes unfinished loads after the cluster state was restored from a backup. Both copies get the lowest
+    /// generation, so that the nodes' reports select the new copy again if its load has succeeded since.</summary>
     public static IEnumerable<Change> UndoUnfinished(StateSnapshot state)
     {
         var loading = state.Volumes.Values.Where(IsLoading).ToArray();
@@ -74,7 +69,7 @@ public static class DumpLoads
 
     public static bool IsLoading(Volume copy) => copy is { IsActive: true, Hold.IsLoading: true };
 
-    /// <summary>A process binds its ports itself, so only those of a container can be withheld.</summary>
+    /// <summary>Whether isolation omits host ports. Only containers allow that: a process binds them itself.</summary>
     public static bool HasWithheldPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
         && state.Node(task.NodeId!.Value) is { Description.RunsImages: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
@@ -82,15 +77,19 @@ public static class DumpLoads
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
         VolumeHolds.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.IsStaying(task));
 
-    /// <summary>Isolation only stops traffic, so jobs, read-only users and sidecar services must wait.</summary>
+    /// <summary>Isolation only stops traffic, so jobs, read-only users and dependent services must wait.</summary>
     /// <returns>the copy whose load the task waits for, or null</returns>
     internal static Volume? LoadAwaitedBy(
         StateSnapshot state, VolumeDraft draft, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
-        foreach (var mount in mounts)
-            if (draft.CopiesOf(mount.Name).FirstOrDefault(IsLoading) is { } copy
-                && (task.Run > 0 || !IsWritable(copy, mounts))) // only a job's task has a run number
-                return copy;
+        var isJob = task.Run > 0;
+        var loading = mounts.Select(mount => draft.CopiesOf(mount.Name).FirstOrDefault(IsLoading)).OfType<Volume>();
+        return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts)) ?? DependencyLoad(state, draft, task);
+    }
+
+    /// <summary>A loading copy of a service whose network or volumes the task shares, like a sidecar.</summary>
+    private static Volume? DependencyLoad(StateSnapshot state, VolumeDraft draft, ServiceTask task)
+    {
         var spec = state.SpecOf(task);
         foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec))
             if (state.In(spec.Namespace).ResolveService(dependency.Service) is { } source
@@ -103,6 +102,7 @@ public static class DumpLoads
     public static bool IsWritable(Volume copy, ImmutableArray<VolumeMount> mounts) =>
         mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
 
+    /// <summary>A task that started without its host ports is replaced in order to get them.</summary>
     private static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();

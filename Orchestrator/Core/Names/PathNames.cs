@@ -3,10 +3,8 @@ using System.Text;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>
-/// The names of project paths (<c>./data</c>, <c>./../data</c>, <c>~/data</c>), which are the same in every checkout,
-/// and of the volumes and secrets that represent them. Changing the encoding would orphan existing data. Pure.
-/// </summary>
+/// <summary>Names the volumes and secrets that hold a Compose file's relative bind mounts (<c>./data</c>, <c>~/x</c>,
+/// <c>./../y</c>), identically in every checkout. Changing the encoding would orphan existing data. Pure.</summary>
 public static class PathNames
 {
     public const string Project = "./.";
@@ -16,7 +14,7 @@ public static class PathNames
 
     private const int HashDigits = 10;
 
-    /// <summary>The volume of a folder, and the secret of any upload: <c>shop_path.data.db</c>.</summary>
+    /// <summary>The volume for a folder, or the secret with a path's files: <c>shop_path.data.db</c>.</summary>
     public static string ObjectOf(string stack, string name) => Encode($"{stack}_path.", name);
 
     public static string FileVolumeOf(string stack, string name) => Encode($"{stack}_file.", name);

@@ -8,10 +8,8 @@ namespace Orchestrator.Core.Security;
 /// <summary>Bootstraps trust in the cluster's CA from a join token.</summary>
 public static class ClusterCa
 {
-    /// <summary>
-    /// Fetches the CA certificate from an unverified manager and compares it with the token's digest. The token is
-    /// not sent. Later requests need a new connection that is verified against this CA.
-    /// </summary>
+    /// <summary>Fetches the CA certificate from an unverified manager, and checks it against the digest in the token,
+    /// which is not sent. Later requests need a new connection, verified against this CA.</summary>
     /// <param name="manager"><c>https://ip:port</c></param>
     /// <exception cref="PeerException">unreachable, not a manager, or not the token's cluster</exception>
     public static async Task<X509Certificate2> FetchAsync(Uri manager, JoinToken token, CancellationToken ct)

@@ -10,11 +10,9 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>
-/// Renews a manager's certificate that has expired, or was issued under a wrong clock and is not valid yet. No node
-/// would accept it, so the manager must renew it itself. The CA key is read from the log before Raft starts, because
-/// a group whose certificates are all invalid cannot commit any entry.
-/// </summary>
+/// <summary>Renews a manager's certificate that has expired, or is not valid yet because of a wrong clock. No node
+/// would accept it, so the manager issues its own. It reads the CA key from the log before Raft starts, because a group
+/// whose certificates are all invalid cannot commit.</summary>
 internal static partial class ManagerCertificate
 {
     /// <summary>Call before the manager starts.</summary>

@@ -5,10 +5,8 @@ namespace Orchestrator.Manager.Sessions;
 
 public sealed record DispatchingContext(StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids)
 {
-    /// <summary>
-    /// <c>ip:port</c> of every manager, for the agents' next connection. When the list changes, call
-    /// <see cref="Dispatcher.ManagersChanged"/>.
-    /// </summary>
+    /// <summary>Every manager's <c>ip:port</c>, for agents to reconnect. After a change, call
+    /// <see cref="Dispatcher.ManagersChanged"/>.</summary>
     public Func<ImmutableArray<string>> ManagerAddresses { get; init; } = static () => [];
 
     /// <summary>The <c>tcp://</c> addresses of the API, for tasks with a service account.</summary>

@@ -12,10 +12,8 @@ internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<
     /// <summary>Debian and systemd assign this id to no user, and it is below the ranges for user namespaces.</summary>
     internal const int User = 65529;
 
-    /// <summary>
-    /// A 16 MB nursery, no spinning of idle threads, and no thread switch after a socket operation. The larger thread
-    /// cache of malloc serves the many small allocations of OpenSSL's handshake.
-    /// </summary>
+    /// <summary>A 16 MB generation 0, no spinning of idle threads, and no thread switch after socket operations. A
+    /// larger malloc thread cache serves the many small allocations of OpenSSL's handshake.</summary>
     internal static readonly (string Name, string Value)[] RuntimeSettings =
     [
         ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "1000000"),

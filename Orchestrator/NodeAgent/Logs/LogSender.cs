@@ -3,10 +3,8 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.NodeAgent.Logs;
 
-/// <summary>
-/// Sends the lines of one log request, ordered by time, one frame each. Frames that are ready together are written as
-/// one batch. <see cref="LogEnd"/> comes last: without it, the manager treats the log as truncated.
-/// </summary>
+/// <summary>Sends one log request's lines by time, one frame each, batching those that are ready together.
+/// <see cref="LogEnd"/> comes last: without it, the manager treats the log as truncated.</summary>
 internal static class LogSender
 {
     /// <summary>The lines buffered for each task; beyond that, reading from the runtime pauses.</summary>

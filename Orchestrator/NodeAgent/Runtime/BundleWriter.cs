@@ -4,7 +4,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Extracts entries of an archive of uploaded files below a directory, without following links.</summary>
+/// <summary>Writes the entries of a bundle (an archive of a client's uploaded files) below a directory, without
+/// following links. The Try methods run beside tasks, and use file leases (<c>fcntl</c>) to skip open files.</summary>
 /// <remarks>Every method throws <see cref="IOException"/> if a system call fails.</remarks>
 internal sealed class BundleWriter(string root, uint user, uint group)
 {
@@ -71,7 +72,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
             return false;
         else
         {
-            Check(Rename(path, _staged), old);
+            Check(Rename(path, _staged), old); // check again after the rename: tasks can no longer open it then
             if (!IsUntouched(old with { Name = StagingName }))
             {
                 TryMove(_staged, path, old);

@@ -2,12 +2,10 @@ using MessagePack;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// Keeps one slow request from stalling a service. While a stopping task drains, it is out of load balancing, and
-/// proxies may queue all other requests. So a slow drain has three phases: (1) drain for <see cref="Threshold"/>;
+/// <summary>Keeps one slow request from stalling a service. While a stopping task drains, it is out of load balancing,
+/// and proxies may queue all other requests. So a slow drain has three phases: (1) drain for <see cref="Threshold"/>;
 /// (2) report <see cref="TaskStatus.AwaitsLongRequest"/>, to rejoin load balancing until the slow requests or the
-/// grace period end; (3) leave again, and drain the newer requests with a new grace period. Pure.
-/// </summary>
+/// grace period end; (3) leave again, and drain the newer requests with a new grace period. Pure.</summary>
 [MessagePackObject]
 public sealed record LongRequests
 {
@@ -19,10 +17,10 @@ public sealed record LongRequests
     /// <summary>When the task first left load balancing. It rejoins only within a grace period from then.</summary>
     [Key(0)] public DateTimeOffset Since { get; init; }
 
-    /// <summary>The proxy-side addresses of the slow requests. Phase 2 waits for them; phase 3 ignores them.</summary>
+    /// <summary>The proxies' ends of the slow connections. Phase 2 waits for them; phase 3 ignores them.</summary>
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
-    /// <returns>null if the ordinary drain applies</returns>
+    /// <returns>the step that enters or continues phase 2, or that begins phase 3; null to drain as usual</returns>
     internal static Step? Next(TaskRecord task, InspectResult.Seen inspected, DateTimeOffset now)
     {
         if (task.DrainingSince is not { } since)
@@ -30,7 +28,8 @@ public sealed record LongRequests
         if (task.Status.AwaitsLongRequest)
             return AwaitRequests(task, inspected, since, now);
         // Phase 3 begins by waiting until all nodes know that the task has left load balancing again.
-        if (task.LongRequests is not null && now >= since && now < since + TaskStepper.PropagationDelay)
+        var hasRejoined = task.LongRequests is not null;
+        if (hasRejoined && now >= since && now < since + TaskStepper.PropagationDelay)
             return new Step.Wait(since + TaskStepper.PropagationDelay);
         var firstDrain = task.LongRequests?.Since ?? since;
         var hasSlowRequest = !inspected.Requests.IsEmpty && now - since >= Threshold;
@@ -48,12 +47,13 @@ public sealed record LongRequests
         var haveRequestsEnded = inspected.ProbedAt is not null && !inspected.IsActive;
         if (now < since || now >= since + task.Grace || haveRequestsEnded)
             return Report(task, isAwaiting: false, now) with { DrainingSince = now };
-        return inspected.ProbedAt + PollInterval is { } next && next > now
-            ? new Step.Wait(next) { IsWatching = true }
-            : new Step.Drain(inspected.Container, now, OnlyUnserved: true)
-            {
-                OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],
-            };
+        if (inspected.ProbedAt + PollInterval is { } nextPoll && nextPoll > now)
+            return new Step.Wait(nextPoll) { IsWatching = true };
+        // Step.Drain only checks for open connections: here, those of the slow requests.
+        return new Step.Drain(inspected.Container, now, OnlyUnserved: true)
+        {
+            OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],
+        };
     }
 
     private static Step.Report Report(TaskRecord task, bool isAwaiting, DateTimeOffset now) => new(task.Status with

@@ -12,10 +12,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// Executes runtime calls for tasks, with bounded concurrency. A scratch volume is Kubernetes' emptyDir, and an
-/// interruption is a host or engine shutdown that has ended a container.
-/// </summary>
+/// <summary>Executes runtime calls for tasks, with bounded concurrency. A scratch volume is Kubernetes' emptyDir. An
+/// interruption is a host or engine shutdown that has ended a container.</summary>
 internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister lister, Func<NodeDescription> node)
     : IDisposable
 {
@@ -40,19 +38,26 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
 
     /// <summary>Returns the container after an inspection, a preparation or a start; otherwise null.</summary>
     /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
-    public async Task<ContainerObservation?> ExecuteAsync(TaskRecord task, Step.Call call, CancellationToken ct)
+    public async Task<ContainerObservation?> ExecuteAsync(TaskRecord task, Step.Call call, CancellationToken ct) =>
+        call switch
+        {
+            Step.Locate => await LocateAsync(task, ct),
+            Step.Probe probe =>
+                ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null,
+            ScanPorts scan => scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] },
+            Step.Drain drain => Drain(drain),
+            _ => await ExecuteThrottledAsync(task, call, ct),
+        };
+
+    private async Task<ContainerObservation?> LocateAsync(TaskRecord task, CancellationToken ct) =>
+        (await lister.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
+            ? await Timed.RunAsync(
+                token => Interruptions.CheckAsync(agent, task, located, token), InspectTimeout, agent.Clock, ct)
+            : null;
+
+    private async Task<ContainerObservation?> ExecuteThrottledAsync(
+        TaskRecord task, Step.Call call, CancellationToken ct)
     {
-        if (call is Step.Locate)
-            return (await lister.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
-                ? await Timed.RunAsync(
-                    token => Interruptions.CheckAsync(agent, task, located, token), InspectTimeout, agent.Clock, ct)
-                : null;
-        if (call is Step.Probe probe)
-            return ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null;
-        if (call is ScanPorts scan)
-            return scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] };
-        if (call is Step.Drain drain)
-            return Drain(drain);
         var semaphore = SemaphoreOf(call);
         await semaphore.WaitAsync(ct);
         using var span = AgentInstruments.Begin(call, task.Assignment);
@@ -170,35 +175,38 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         }
     }
 
-    /// <summary>The main container is created last: if it exists, the whole pod does.</summary>
     /// <returns>the id of the main container</returns>
     private async Task<string> PrepareAsync(TaskRecord record, Action<string> notify, CancellationToken ct)
     {
         var task = record.Assignment;
         var main = ToRuntime(task, podContainer: null);
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
-        var podContainers = task.Template.PodContainers()
-            .Select(item =>
-                (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntime(task.ViewOf(item), item))))
+        var others = task.Template.PodContainers()
+            .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntime(task.ViewOf(item), item))))
             .ToArray();
         main = await JoinNetworksAsync(main with { Notify = notify }, task, ct);
-        await Scratch.CreateAsync(
-            [.. main.Scratch, .. podContainers.SelectMany(item => item.Spec.Scratch)], starts: false, ct);
-        if (!record.IsPod)
-            return await agent.Runtime.PrepareAsync(main, ct);
-        var role = new PodRole("", await agent.Runtime.PrepareAsync(PodRole.PauseFor(main), ct))
+        await Scratch.CreateAsync([.. main.Scratch, .. others.SelectMany(one => one.Spec.Scratch)], starts: false, ct);
+        return record.IsPod
+            ? await PreparePodAsync(task, main, others, notify, ct)
+            : await agent.Runtime.PrepareAsync(main, ct);
+    }
+
+    /// <summary>The pause container comes first, and the main one last: if it exists, the whole pod does.</summary>
+    private async Task<string> PreparePodAsync(
+        Assignment task, RuntimeTask main, (string Name, RuntimeTask Spec)[] others, Action<string> notify,
+        CancellationToken ct)
+    {
+        var pauseId = await agent.Runtime.PrepareAsync(PodRole.PauseFor(main), ct);
+        var role = new PodRole("", pauseId) { SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels) };
+        foreach (var (name, spec) in others)
         {
-            SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels),
-        };
-        foreach (var (name, runtimeTask) in podContainers)
-            await WithNamedErrorsAsync(name, () => agent.Runtime.PrepareAsync(
-                runtimeTask with
-                {
-                    Name = $"{main.Name}.{name}", Pod = role with { NameInPod = name },
-                    ResolverFile = main.ResolverFile,
-                    Notify = text => notify($"container {name}: {text}"),
-                },
-                ct));
+            var inPod = spec with
+            {
+                Name = $"{main.Name}.{name}", Pod = role with { NameInPod = name }, ResolverFile = main.ResolverFile,
+                Notify = text => notify($"container {name}: {text}"),
+            };
+            await WithNamedErrorsAsync(name, () => agent.Runtime.PrepareAsync(inPod, ct));
+        }
         return await agent.Runtime.PrepareAsync(main with { Pod = role }, ct);
     }
 
@@ -226,6 +234,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         return notice;
     }
 
+    /// <summary>A pod or a pre-stop hook needs several steps. A fenced task is one that its node must stop.</summary>
     private async Task StopAsync(TaskRecord task, Step.Stop stop, CancellationToken ct)
     {
         if (!GracefulStop.AppliesTo(task))
@@ -238,6 +247,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             await _graceful.RunAsync(task, [container], stop.Grace, ct);
     }
 
+    /// <summary>Stops containers without ending the task: all but pause, or only an unhealthy main container.</summary>
     private async Task SuspendAsync(TaskRecord task, SuspendTask suspend, CancellationToken ct)
     {
         if (task.IsPod && !suspend.Unhealthy)
@@ -253,19 +263,23 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         if (task.Boot != agent.Uptime().Boot)
             throw TaskEnd.ErrorFor(TaskErrorKind.HostEvent);
         if (task.IsPod)
-        {
-            var pod = new PodView(task, InspectResult.Absent with { PodContainers = await _pods.ListAsync(task, ct) });
-            if (pod.Pause is { State: ContainerState.Exited } pause
-                && (await Interruptions.CheckAsync(agent, task, pause, ct)).Interruption is { } interruption)
-                throw TaskEnd.ErrorFor(interruption);
-            if (pod.Pause?.State != ContainerState.Running)
-                throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
-            foreach (var (spec, record, _) in pod.Containers.Where(item => item.IsSidecar && !item.IsRunning))
-                await StartInPodAsync(
-                    task.Assignment, new(spec.Name, record.ContainerId, IsRestart: true), notify: _ => { }, ct);
-        }
+            await RestartSidecarsAsync(task, ct);
         await BeforeStartAsync(task.Assignment, podContainer: null, ct);
         await agent.Runtime.RestartAsync(task.ContainerId, ct);
+    }
+
+    /// <summary>Fails unless the pause container runs, because it holds the pod's namespaces.</summary>
+    private async Task RestartSidecarsAsync(TaskRecord task, CancellationToken ct)
+    {
+        var pod = new PodView(task, InspectResult.Absent with { PodContainers = await _pods.ListAsync(task, ct) });
+        if (pod.Pause is { State: ContainerState.Exited } pause
+            && (await Interruptions.CheckAsync(agent, task, pause, ct)).Interruption is { } interruption)
+            throw TaskEnd.ErrorFor(interruption);
+        if (pod.Pause?.State != ContainerState.Running)
+            throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
+        foreach (var (spec, record, _) in pod.Containers.Where(item => item.IsSidecar && !item.IsRunning))
+            await StartInPodAsync(
+                task.Assignment, new(spec.Name, record.ContainerId, IsRestart: true), notify: _ => { }, ct);
     }
 
     private static RuntimeTask WithNamedErrors(string name, Func<RuntimeTask> work)
@@ -303,12 +317,12 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             new TaskNetworks(task.TaskId, task.Networks, runtimeTask.Container.Dns) { Service = task.ServiceId }, ct);
         return runtimeTask with
         {
-            Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntime)],
+            Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntimeNetwork)],
             ResolverFile = ready.ResolverFile,
         };
     }
 
-    private static RuntimeNetwork ToRuntime(AssignedNetwork joined, string attachment) =>
+    private static RuntimeNetwork ToRuntimeNetwork(AssignedNetwork joined, string attachment) =>
         new(joined.Network.Id, EngineNames.Of(joined.Network.Namespace, joined.Network.Name), attachment)
         {
             Aliases = joined.Aliases,

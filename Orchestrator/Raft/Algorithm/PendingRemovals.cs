@@ -1,9 +1,7 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>
-/// Keeps replicating to removed members until they learn that their removal is committed, so that they can shut
-/// down. Gives up after a timeout, since they may be unreachable.
-/// </summary>
+/// <summary>Replicates to removed members until they learn that their removal is committed, so that they can shut
+/// down. Times out, since they may be unreachable.</summary>
 internal sealed class PendingRemovals(RaftState state, ProgressTable table)
 {
     private readonly List<Removal> _leaving = [];
@@ -25,7 +23,8 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
                 removal.Round = round;
     }
 
-    public bool IsAnyCommittedBy(ulong commit) => _leaving.Exists(removal => removal.Round == 0 && removal.Index <= commit);
+    public bool IsAnyCommittedBy(ulong commit) =>
+        _leaving.Exists(removal => removal.Round == 0 && removal.Index <= commit);
 
     public void OnReply(ReplicationProgress progress) =>
         RemoveWhere(removal => removal.Progress == progress && removal.Round > 0

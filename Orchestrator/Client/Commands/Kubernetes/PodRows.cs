@@ -25,10 +25,8 @@ internal static class PodRows
     public static JsonArray ToJson(IEnumerable<(string Name, string Image)> containers) =>
         new([.. containers.Select(item => new JsonObject { ["name"] = item.Name, ["image"] = item.Image })]);
 
-    /// <summary>
-    /// A slot's current task is named <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet. Its other tasks
-    /// have their full names. Tasks that have ended are shown only if nothing replaces them.
-    /// </summary>
+    /// <summary>A slot's current task is named <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet; its
+    /// others have their full names. Ended tasks are shown only if nothing replaces them.</summary>
     /// <param name="tasks">the workload's tasks, including those that have ended</param>
     /// <param name="hosts">host names by node id</param>
     public static IEnumerable<KubeRow> Of(
@@ -37,15 +35,15 @@ internal static class PodRows
         foreach (var slot in tasks.GroupBy(task => TextFormat.Slot(task) ?? task.NodeId ?? ""))
         {
             var ordered = slot.OrderByDescending(IsActive).ThenByDescending(task => task.CreatedAt).ToList();
-            var shown = ordered.Where(task => !HasEnded(task) || (task == ordered[0] && HasOutcome(task)));
+            var current = ordered[0];
             var lastFailed = ordered.Find(HasEnded)?.Status.State is "failed" or "rejected";
-            foreach (var task in shown)
+            foreach (var task in ordered.Where(task => !HasEnded(task) || (task == current && HasOutcome(task))))
             {
-                var name = task == ordered[0]
+                var name = task == current // a global service has no slot numbers, so the key is the node's id
                     ? $"{workload.Service.Spec.Name}.{hosts.GetValueOrDefault(slot.Key, slot.Key)}"
                     : $"{workload.Service.Spec.Name}.{slot.Key}.{task.Id}";
                 var row = Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), lastFailed);
-                yield return task == ordered[0] && workload.Name.Kind == KubeKind.StatefulSet
+                yield return task == current && workload.Name.Kind == KubeKind.StatefulSet
                     ? WithOrdinal(row, workload, KubeRow.Count(task.Slot - 1))
                     : row;
             }

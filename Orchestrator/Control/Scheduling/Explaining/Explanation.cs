@@ -65,10 +65,8 @@ public sealed record NodeScore
     /// <summary>The service's tasks on the node; 0 if the strategy ignores them.</summary>
     public required int TasksOfService { get; init; }
 
-    /// <summary>
-    /// The sum of the CPU and memory percentages reserved after placement, counting only resources that the task
-    /// requests. Higher is better with binpack.
-    /// </summary>
+    /// <summary>The sum of the CPU and memory percentages reserved after placement, counting only resources that the
+    /// task requests. Higher is better with binpack.</summary>
     public required double ReservedPercent { get; init; }
 
     /// <summary>Only for the usage strategy, where it takes the place of <see cref="ReservedPercent"/>.</summary>

@@ -1,9 +1,7 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The names of volumes and networks in a node's engine, which has no namespaces: <c>swarmnet-ns_blue_data</c>. Those
-/// of the default namespace have no prefix.
-/// </summary>
+/// <summary>The names of volumes and networks in a node's engine, which has no namespaces:
+/// <c>swarmnet-ns_blue_data</c>. The default namespace has no prefix.</summary>
 public static class EngineNames
 {
     /// <summary>The underscore after it ends the namespace's name, which cannot contain one.</summary>

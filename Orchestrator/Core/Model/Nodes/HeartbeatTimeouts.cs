@@ -30,10 +30,8 @@ public readonly record struct HeartbeatTimeouts(TimeSpan Heartbeat, TimeSpan Sus
             (Read(spec, LabelNames.DownAfter) ?? spec.HeartbeatPeriod * Defaults.HeartbeatGrace) * stretch);
     }
 
-    /// <summary>
-    /// A lengthened period is rounded up to whole seconds, so that it rarely changes as a cluster grows. Removing one
-    /// node never halves it; below half of its known period, an agent has to open a new session.
-    /// </summary>
+    /// <summary>A lengthened period is rounded up to whole seconds, so that it rarely changes. Removing one node never
+    /// halves it; below half of its known period, an agent has to open a new session.</summary>
     public static TimeSpan HeartbeatOf(TimeSpan configured, int nodes)
     {
         if (nodes <= MaxHeartbeatsPerSecond * configured.TotalSeconds)

@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// The nodes on which the slots of a service ran last, for data that has no <see cref="Volume"/>, such as bind mounts.
-/// It outlives the tasks and the service.
-/// </summary>
+/// <summary>The last node of each replica (slot) of a service, for data without a <see cref="Volume"/>, such as bind
+/// mounts. It outlives the tasks and the service.</summary>
 [MessagePackObject]
 public sealed record PlacementRecord : IStoreObject
 {

@@ -6,10 +6,8 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-/// <summary>
-/// Extracts an untrusted tar archive as it arrives. Every path is opened one component at a time from the target
-/// directory, without following links, so neither an entry nor a concurrent process can redirect a write.
-/// </summary>
+/// <summary>Extracts an untrusted tar stream. Paths are opened one component at a time from the target directory,
+/// without following links, so neither an entry nor a concurrent process can redirect a write.</summary>
 /// <param name="keepsOwners">also keeps the setuid and setgid bits, which are unsafe under another owner</param>
 /// <param name="warn">receives a line for each skipped entry</param>
 [SupportedOSPlatform("linux")]
@@ -33,7 +31,6 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         return (isLink ? File.ResolveLinkTarget(path, returnFinalTarget: true)!.FullName : destination, kind);
     }
 
-    /// <summary>Extracts all entries into an existing directory.</summary>
     public void ExtractInto(Stream archive, string directory) => Extract(archive, _ => (directory, path => path));
 
     /// <summary>Extracts the archive of one source path, as <c>docker cp</c> does. Only its copy is changed.</summary>
@@ -42,16 +39,7 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     {
         var isContents = source == CopyPlan.Contents; // as in "docker cp dir/."
         var isDirectory = isContents || first.EntryType == TarEntryType.Directory;
-        // An earlier download may have created a link here. The kernel still follows one before a trailing slash.
-        var found = FileCalls.Stat(destination, followsLink: false)?.Kind ?? Resolve(destination).Kind;
-        if (found == PathKind.Link && Path.GetDirectoryName(Path.GetFullPath(destination)) == "/dev")
-            found = PathKind.Special; // root must not replace /dev/stdout
-        if (found == PathKind.Link && isDirectory)
-        {
-            File.Delete(destination); // other entries replace it by a rename
-            found = PathKind.Missing;
-        }
-        var plan = CopyPlan.For(source, isDirectory, destination, found);
+        var plan = CopyPlan.For(source, isDirectory, destination, PrepareDestination(destination, isDirectory));
         // Entry paths start with the source's name (root), which is replaced by the name of the copy.
         string[] root = isContents ? [] : [.. Split(first.Name).Take(1)];
         string[] copy = plan.Name == CopyPlan.Contents ? [] : [plan.Name];
@@ -59,6 +47,19 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
             ? [.. copy, .. names.AsSpan(root.Length)]
             : throw EntryError(string.Join('/', names), "is not part of the requested path"));
     });
+
+    /// <summary>The destination's file type. A link there is not followed: an earlier download may have planted it.
+    /// With a trailing slash, the kernel still follows it.</summary>
+    private static PathKind PrepareDestination(string destination, bool isDirectory)
+    {
+        var found = FileCalls.Stat(destination, followsLink: false)?.Kind ?? Resolve(destination).Kind;
+        if (found == PathKind.Link && Path.GetDirectoryName(Path.GetFullPath(destination)) == "/dev")
+            return PathKind.Special; // root must not replace /dev/stdout
+        if (found != PathKind.Link || !isDirectory)
+            return found;
+        File.Delete(destination); // only a directory needs this: other entries replace the link by a rename
+        return PathKind.Missing;
+    }
 
     /// <summary>A leading slash is dropped, as tar does.</summary>
     private static string[] Split(string name)
@@ -179,7 +180,7 @@ public sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
             RandomAccess.Write(file, _buffer.AsSpan(0, count), written);
             written += count;
         }
-        // Only root may keep the owner of another user's file.
+        // Tries to keep the owner of the replaced file. This fails for another user's file unless run by root.
         if (!keepsOwners && FileCalls.Stat(parent, path[^1]) is { Kind: PathKind.File } replaced)
             FileCalls.ChangeOwner(parent, _temporary, replaced.User, replaced.Group);
         SetOwner(parent, _temporary, entry, path);

@@ -9,11 +9,10 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>
-/// One attempt to store a stack's deployment or rollback. Its API writes run on a private (scratch) copy of the state
-/// with the caller's permissions, and reach the Raft log as one transaction, together with a stack revision (like a
-/// Helm release revision). The leader then performs the rollout. A one-shot is a job, such as a migration.
-/// </summary>
+/// <summary>One attempt to store a stack's deployment or rollback. Its API writes run on a private (scratch) copy of
+/// the state with the caller's permissions, and reach the Raft log as one transaction, together with a stack revision
+/// (like a Helm release revision). The leader then performs the rollout, and prunes: it removes what the stack no
+/// longer has. A one-shot is a job, such as a migration.</summary>
 internal sealed class DeploymentCommit
 {
     private readonly ManagerContext _manager;
@@ -73,7 +72,8 @@ internal sealed class DeploymentCommit
     private bool HasHistory(string ns) => _stack != StackLabels.Applied
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
-    /// <summary>Undoes pruning that must await the rollout. Removals that cannot wait are applied again.</summary>
+    /// <summary>Undoes the pruning, so that old objects stay until the rollout ends. A removal is applied again if its
+    /// namespace has no rollout to await, or if another service takes over its data or a host port.</summary>
     /// <returns>the deferred removals, by namespace</returns>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
         WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
@@ -130,8 +130,9 @@ internal sealed class DeploymentCommit
             OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
             Deployment = deployment with { StartedAt = context.Now },
         });
-        var row = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
-        Scratch.Apply(row is null ? changes : changes.Add(Change.Require(row)));
+        // The transaction fails if the namespace changes or is removed concurrently.
+        var namespaceRow = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
+        Scratch.Apply(namespaceRow is null ? changes : changes.Add(Change.Require(namespaceRow)));
         Revisions[ns] = number;
     }
 }

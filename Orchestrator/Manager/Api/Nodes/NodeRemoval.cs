@@ -7,10 +7,8 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>
-/// Warns about the local volumes and bind mount paths of a node that is being removed. No data is deleted, and tasks
-/// that need it wait until the host joins again. A volume has a separate record (a copy) for each node. Pure.
-/// </summary>
+/// <summary>Warns about the local volumes and bind mounts of a node to be removed. No data is deleted, and tasks that
+/// need it wait until the host joins again. A copy is a volume's record for one node. Pure.</summary>
 internal static class NodeRemoval
 {
     /// <param name="state">covers all namespaces</param>

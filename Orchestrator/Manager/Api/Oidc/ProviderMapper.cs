@@ -14,7 +14,7 @@ internal static class ProviderMapper
     private const int MaxTextLength = 1024;
     private const int MaxCaLength = 64 * 1024;
 
-    /// <summary>Claims that identify an owner. Any customer of a shared issuer can choose a branch name.</summary>
+    /// <summary>Claims that name a tenant of a shared issuer such as GitHub. Anyone can choose a branch name.</summary>
     private static readonly string[] OwnerClaims =
     [
         "sub", "email", "repository", "repository_id", "repository_owner", "repository_owner_id", "enterprise",
@@ -69,8 +69,8 @@ internal static class ProviderMapper
             }) ?? provider.Groups,
             Rules = Items("Rules", request.Rules, MaxMappings, rule => Rule(rule, ns)) ?? provider.Rules,
         };
-        if (!provider.SignIn && !provider.Groups.IsEmpty && provider.GroupsClaim != "groups"
-            && !OwnerClaims.Contains(provider.GroupsClaim))
+        var mapsCiGroups = !provider.SignIn && !provider.Groups.IsEmpty; // SignIn: for logins, not for CI tokens
+        if (mapsCiGroups && provider.GroupsClaim != "groups" && !OwnerClaims.Contains(provider.GroupsClaim))
             throw ApiException.Bad("GroupsClaim: any user of a shared issuer may be able to choose the value of "
                 + $"{provider.GroupsClaim}: use a rule that also names an owner");
         return provider.SignIn || (provider.ClientSecret.Length == 0 && provider.Scopes.IsEmpty)

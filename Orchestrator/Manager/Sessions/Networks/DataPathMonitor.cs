@@ -3,10 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>
-/// Probes whether a node that is down still responds on the overlay network (its data path). If so,
-/// <see cref="ServiceRoutes"/> keeps routing to a service's last tasks there, and keeps stateful tasks' DNS names.
-/// </summary>
+/// <summary>Probes whether a down node still responds on the overlay network (its data path). If so,
+/// <see cref="ServiceRoutes"/> keeps the routes to a service's last tasks there, and stateful tasks' DNS.</summary>
 internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter writer)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(750);

@@ -2,10 +2,8 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>
-/// An immutable snapshot of the cluster's network configuration, shared by the sessions of all nodes. An unchanged
-/// entry is the same object in the next snapshot, so a comparison visits only the changed entries.
-/// </summary>
+/// <summary>An immutable snapshot of the cluster's network configuration, shared by all nodes' sessions. Unchanged
+/// entries stay the same objects, so a comparison visits only the changed ones.</summary>
 internal sealed record Routes
 {
     public static Routes None { get; } = new();

@@ -4,10 +4,8 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 
 namespace Orchestrator.Manager.Sessions.Secrets;
 
-/// <summary>
-/// Tracks the secrets and configs ("files") that a connected agent holds: only those of its node's tasks. Their content
-/// is immutable, so comparing IDs is enough.
-/// </summary>
+/// <summary>Tracks the secrets and configs ("files") that an agent holds: only those of its node's tasks. They are
+/// immutable, so comparing IDs is enough.</summary>
 /// <param name="known">the files that the agent has from an earlier session</param>
 internal sealed class SessionFiles(IEnumerable<FileId> known)
 {

@@ -6,11 +6,9 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <summary>Answers a DNS query from the cluster's own names, or decides to forward it upstream. Pure.</summary>
 internal static class ClusterResolver
 {
-    /// <summary>The TTL of task addresses, which change often.</summary>
-    private const int TaskTtl = 5;
+    private const int TaskTtl = 5; // short: task addresses change often
 
-    /// <summary>The TTL of a virtual IP, which is stable for the service's lifetime.</summary>
-    private const int VirtualIpTtl = 600;
+    private const int VirtualIpTtl = 600; // stable for the service's lifetime
 
     /// <summary>The maximum CNAME records in one response; more are treated as a loop.</summary>
     private const int MaxCnames = 8;

@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <summary>Derives the DNS records of service names, which correspond to Kubernetes Services. Pure.</summary>
 internal static class ServiceNameRecords
 {
-    /// <summary>By <c>DNSNAME.NAMESPACE</c>. An object that is itself named DNSNAME wins, then the oldest.</summary>
+    /// <summary>By <c>DNSNAME.NAMESPACE</c>. In a conflict, an object named DNSNAME wins, then the oldest.</summary>
     internal static Dictionary<string, DnsServiceName[]> On(
         RoutedNetwork network, NetworkView view, NameBackends backends) =>
         view.Names.Values.Where(name => name.Spec.Network == network.Id)
@@ -26,34 +26,32 @@ internal static class ServiceNameRecords
             .Select(endpoint => endpoint.PrimaryAddress).OfType<NetworkAddress>(),
     ];
 
+    /// <summary>One host name's record. A task and its replacement may share the name; a serving task wins.</summary>
+    private static DnsHost HostRecord(IEnumerable<NameBackend> tasks, RoutedName name, RoutedNetwork network)
+    {
+        var best = tasks.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
+        return new DnsHost(
+            DnsTables.Named(best.Select(task => task.Address), network), best.First().IsPublished,
+            best.First().Task.Subdomain.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>Resolves to the virtual IP; if headless, to the tasks that take connections (published).</summary>
     private static DnsServiceName Of(RoutedName name, RoutedNetwork network, NameBackends backends)
     {
         var tasks = backends.TasksOf(name).ToArray();
         var hosts = tasks.Where(task => task.IsPublished || name.Spec.PublishNotReady)
             .GroupBy(task => HostOf(task.Task, task.Address))
-            .ToDictionary(group => group.Key, group =>
-            {
-                // A task and its replacement may share a host name; a serving task wins.
-                var best = group.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
-                var subdomain = best.First().Task.Subdomain;
-                return new DnsHost(
-                    DnsTables.Named(best.Select(task => task.Address), network), best.First().IsPublished,
-                    subdomain.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
-            });
+            .ToDictionary(group => group.Key, group => HostRecord(group, name, network));
         if (PrimariesOf(name, backends) is [var primary]) // with several, clients must name the service
             hosts.TryAdd("primary", new DnsHost(
                 DnsTables.Named([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
+        var addresses = name.Address is { } address
+            ? DnsTables.Named([address], network, isVirtual: true)
+            : DnsTables.Named(tasks.Where(task => task.IsPublished).Select(task => task.Address), network);
+        var srvPorts = name.Spec.Ports.Select(port => new DnsPort(
+            $"_{port.Name.ToLowerInvariant()}._{ProtocolName.Of(port.Protocol)}",
+            name.Spec.Headless ? port.TargetPort : port.Port));
         return new DnsServiceName(
-            name.Stack,
-            name.Address is { } address
-                ? DnsTables.Named([address], network, isVirtual: true)
-                : DnsTables.Named(tasks.Where(task => task.IsPublished).Select(task => task.Address), network),
-            hosts,
-            [
-                .. name.Spec.Ports.Select(port => new DnsPort(
-                    $"_{port.Name.ToLowerInvariant()}._{ProtocolName.Of(port.Protocol)}",
-                    name.Spec.Headless ? port.TargetPort : port.Port)),
-            ],
-            name.Spec.ExternalName.TrimEnd('.').ToLowerInvariant());
+            name.Stack, addresses, hosts, [.. srvPorts], name.Spec.ExternalName.TrimEnd('.').ToLowerInvariant());
     }
 }

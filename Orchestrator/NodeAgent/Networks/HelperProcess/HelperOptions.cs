@@ -24,7 +24,6 @@ public sealed record HelperOptions(
 
     internal string LogFile => Path.Combine(Directory, "helper.log");
 
-    /// <summary>The command line that <see cref="Read"/> parses.</summary>
     /// <param name="configHash">see <see cref="HelperRecord.ConfigHash"/></param>
     internal ImmutableArray<string> Arguments(string configHash) =>
     [

@@ -3,32 +3,34 @@ using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// The static rules of the router (the node's network namespace for overlay traffic), for <c>nft -f</c>. They can be
-/// reapplied at any time: sets and maps keep their elements. The interface <c>up0</c> leads to the host, <c>vx0</c> to
-/// other nodes, and <c>t*</c> to tasks.
-/// </summary>
-/// <remarks>
-/// <para><c>guard</c> sets marks, so that replies retrace the request's path; <c>answer</c> does so for local sockets.
-/// Connection marks: 1 to 0xffff is the node through which a client entered, 0x10000 a client that entered here,
-/// 0x40000 a task's outbound connection, 0 all others. Packet marks: 0x10000 from a client that entered here, 0x20000
-/// to the host, 1 to 0xffff back to that node. <c>guard</c> also drops late or out-of-window (<c>invalid</c>) packets:
-/// conntrack does not translate them, so their receiver would reset the real connection.</para>
-/// <para><c>task</c> prevents spoofing and isolates networks. <c>local</c> filters input: the proxy's listeners accept
-/// only translated packets. <c>leave</c> masquerades. <c>balance</c> is the DNAT for DNS, virtual IPs and published
-/// ports (<c>pub</c>). It also redirects to another local task the external clients that a node with outdated routes
-/// sends to a task that no longer exists (<c>former</c>).</para>
-/// <para><c>home</c>: a task may call a published port at a node's cluster address, although the called task's node has
-/// no route to it. The packet mark 0x80000 gives such a call the source <see cref="OverlayAddresses.CallerMac"/>. The
-/// receiving router marks the connection with 0x80000 plus the node's number, and sends replies to that node.</para>
-/// <para><c>gone</c>: a packet to the host without the mark 0x20000 is for an unused address: a former task's, or a
-/// virtual IP without tasks. It is rejected at once, which also ends established connections. <c>stray</c> does the
-/// same for the proxy's connections.</para>
-/// <para><c>apart</c>: a client's address is preserved, and it may use one source port for several nodes. Each entry
-/// node therefore has its own conntrack zone, and a connection that would collide at the task gets another source port.
-/// This chain also raises a hop limit of 1 from the host, so that a task gets what a plain container would get: a
-/// cloud's metadata service sends its tokens with a hop limit of 2.</para>
-/// </remarks>
+/// <summary>The static <c>nft -f</c> rules of the router: the node's network namespace for overlay traffic. Reapplying
+/// them keeps the elements of sets and maps. The interface <c>up0</c> leads to the host, <c>vx0</c> to other nodes,
+/// and <c>t*</c> to tasks.</summary>
+/// <remarks><code>
+/// Connection mark  Origin                               Packet mark  Meaning
+/// 1 to 0xffff      a client that entered at that node   1 to 0xffff  back to that node
+/// 0x10000          a client that entered here           0x10000      from a client that entered here
+/// 0x40000          a task's outbound connection         0x20000      to the host
+/// 0x80000 + node   a task's call to a published port    0x80000      use the source OverlayAddresses.CallerMac
+/// Other connections have the mark 0, or ResetMark.
+///
+/// Chain    Purpose
+/// apart    Gives each entry node its own conntrack zone: a client's address is preserved, and it may use one source
+///          port for several nodes. A connection that would collide at the task gets another source port.
+///          Also raises a hop limit of 1 from the host, so that a task gets what a plain container would get: a
+///          cloud's metadata service sends its tokens with a hop limit of 2.
+/// guard    Sets marks, so that replies retrace the request's path; "answer" does so for local sockets. Drops late or
+///          out-of-window (invalid) packets: untranslated, they would make their receiver reset the real connection.
+/// task     Prevents spoofing (sets "own") and isolates networks (map "from").
+/// balance  DNAT for DNS, virtual IPs, published ports (map "pub") and host ports ("here"). Redirects external clients
+///          that a node with outdated routes sends to a removed task ("former") to another local task.
+/// home     Marks a task's call to a published port at a node's cluster address. The called task's node has no route
+///          to the caller, so it reads the caller's node from the source MAC (map "node_of"), and replies there.
+/// gone     Rejects packets to the host without the mark 0x20000, even in established connections. Their address is
+///          unused: a former task's, or a virtual IP without tasks. "stray" does so for the proxy's connections.
+/// local    Filters input: the proxy's listeners accept only translated packets.
+/// leave    Masquerades.
+/// </code></remarks>
 internal static class RouterRules
 {
     /// <summary>The mark of a connection that entered the cluster through this node's host.</summary>
@@ -59,10 +61,8 @@ internal static class RouterRules
         new("map", $"{FrameAddresses.Table} mac_of", "type mark : ether_addr;"),
     ];
 
-    /// <summary>
-    /// The sets that <see cref="Connector"/> fills from the existing interfaces, and the <see cref="DnsServers"/>. The
-    /// engine queries those servers from inside standalone containers, and the queries are redirected to cluster DNS.
-    /// </summary>
+    /// <summary>The sets that <see cref="Connector"/> fills from the interfaces, and the <see cref="DnsServers"/>,
+    /// which the engine queries from inside standalone containers. Those queries go to cluster DNS instead.</summary>
     private const string Attached = """
         add set inet sn own4 { type ifname . ipv4_addr; }
         add set inet sn own6 { type ifname . ipv6_addr; }
@@ -73,10 +73,8 @@ internal static class RouterRules
 
         """;
 
-    /// <summary>
-    /// While the link to other nodes is missing, drops their traffic instead of rejecting it, so that clients retry.
-    /// Reapplying the rules removes this one.
-    /// </summary>
+    /// <summary>While the link to other nodes is missing, drops their traffic instead of rejecting it, so that clients
+    /// retry. Reapplying the rules removes this one.</summary>
     internal const string DropWithoutLink = "insert rule inet sn gone oifname \"up0\" meta mark != 0x20000 drop\n";
 
     private const string Chains = $$"""

@@ -5,12 +5,11 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <inheritdoc cref="IImageStore"/>
-/// <remarks>
-/// Tracks the images that swarmnet added to the Docker engine. Each was pulled, pushed (sent by a client, without a
-/// registry), or copied from a peer node after a failed pull. No registry has a pushed image, so an unstarted container
-/// (a pin) or a <c>docker save</c> file (an archive) protects it from <c>docker image prune</c>.
-/// </remarks>
+/// <summary>Tracks the images that swarmnet added to the Docker engine; all others are host images, and never changed.
+/// Each was pulled, pushed (sent by a client, without a registry), or copied from a peer node after a failed pull.
+/// No registry has a pushed image, so an unstarted container (a pin) or a <c>docker save</c> file (an archive) protects
+/// it from <c>docker image prune</c>. Each pushed version has a generated tag (its name); the latest push also takes
+/// the user's tag. A private image belongs to one namespace, and must not reuse the layers of another.</summary>
 public sealed class ImageStore(EngineClient client, string recordsPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
@@ -89,27 +88,18 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         if (header.Config.Digest != pushed.Digest)
             throw Rejected($"the data that was sent is not the image {image}");
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
-        List<LayerBlob>? blobs;
-        if (await FindContentAsync(pushed, ct) is { } same)
-        {
-            blobs = _records.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
-            await _engine.TagAsync(same.ID, name, ct);
-        }
-        else
-        {
-            var verifying = header with { VerifiesLayers = PrivateImages.OwnerOf(image) is not null };
-            (var isLoaded, blobs) = await LoadAsync(verifying, transfer, name, hasSpace, ct);
-            if (!isLoaded)
-                return false;
-        }
+        var (isStored, blobs) = await TagOrLoadAsync(image, header, transfer, hasSpace, ct);
+        if (!isStored)
+            return false;
         try
         {
             var stored = await _engine.FindAsync(name, ct) ?? throw Rejected("the engine did not store the image");
-            await RecordPushAsync(EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature }, ct);
+            var added = EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature };
+            await RecordPushAsync(added, ct);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
         {
-            // The push has failed, so this version does not take the tag.
+            // Record it later, so that it can be pruned. The push has failed, so it does not take the user's tag.
             _unrecorded[name] = stored => _records.Update(all =>
                 all.Any(entry => entry.Name == name) ? all : all.Add(EntryOf(stored)));
             throw;
@@ -134,9 +124,10 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         reserve(stored.Size);
         var isPushed = request.PeerTag.Length == 0;
         await _engine.SaveAsync(isPushed ? name : stored.ID, scratch, ct);
-        var saved = ImageArchive.Read(scratch).FirstOrDefault(found => isPushed
+        bool IsRequested(ArchivedImage found) => isPushed
             ? found.Config.Digest == Parse(request.Image).Digest
-            : found.Config.Layers.SequenceEqual(stored.RootFS?.Layers ?? []))
+            : found.Config.Layers.SequenceEqual(stored.RootFS?.Layers ?? []);
+        var saved = ImageArchive.Read(scratch).FirstOrDefault(IsRequested)
             ?? throw Rejected($"the engine's tag {name} refers to another image");
         return new ImageExport(saved.Config.Layers, omitted => ImageTransfer.Encode(scratch, saved, omitted));
     }
@@ -303,7 +294,19 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return true;
     }
 
-    /// <returns>IsLoaded is false if the sender has to resend the image with all layers</returns>
+    /// <summary>Loads a pushed image, or only tags it if the engine has it under another name.</summary>
+    private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> TagOrLoadAsync(
+        string image, ImageTransfer header, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
+    {
+        var (name, isPrivate) = (PushedReference.InEngine(image), PrivateImages.OwnerOf(image) is not null);
+        if (await FindContentAsync(Parse(image), ct) is not { } same)
+            return await LoadAsync(header with { VerifiesLayers = isPrivate }, transfer, name, hasSpace, ct);
+        var blobs = _records.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
+        await _engine.TagAsync(same.ID, name, ct);
+        return (true, blobs);
+    }
+
+    /// <returns>IsLoaded is false if the sender omitted base layers, and has to resend the image with them</returns>
     private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> LoadAsync(
         ImageTransfer header, Stream transfer, string name, Func<long, bool> hasSpace, CancellationToken ct)
     {
@@ -314,7 +317,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
             return (false, null);
         }
         var stored = await FindBlobsAsync(name, omitted, ct);
-        // If a blob is unknown, the engine gets Docker's format and refuses it, and the sender sends all layers.
+        // containerd needs the omitted layers' blobs. If one is unknown, the load fails, and the sender sends them all.
         var blobs = _usesContainerd && stored.Count == omitted.Length ? stored : null;
         var error = await _engine.LoadAsync(header, transfer, name, blobs, hasSpace, ct);
         if (error.Length == 0)
@@ -340,18 +343,15 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         }
     }
 
-    /// <summary>The latest push takes the user's tag; in the engine too, unless a host image has that tag.</summary>
+    /// <summary>The latest push takes the user's tag. Any other push keeps the tag state of its old record.</summary>
     private async Task RecordPushAsync(ImageRecord added, CancellationToken ct)
     {
         var tag = added.Tag;
         var known = _records.Entries.Find(entry => entry.Pushed == added.Pushed);
         var isLatestPush = added.TaggedAt > 0
             && !_records.Entries.Any(entry => entry.Tag == tag && entry.TaggedAt > added.TaggedAt);
-        var ownsTag = isLatestPush && (await _engine.FindAsync(tag, ct) is not { } tagged || OwnsTag(tag, tagged.ID));
-        if (ownsTag)
-            await _engine.TagAsync(added.Id, tag, ct);
         added = isLatestPush
-            ? added with { OwnsTag = ownsTag }
+            ? added with { OwnsTag = await TrySetUserTagAsync(added, ct) }
             : added with
             {
                 TaggedAt = known?.TaggedAt ?? 0, Signature = known?.Signature ?? "", OwnsTag = known?.OwnsTag ?? false,
@@ -361,14 +361,24 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
             .Append(added));
     }
 
+    /// <returns>false if a host image has that tag in the engine</returns>
+    private async Task<bool> TrySetUserTagAsync(ImageRecord pushed, CancellationToken ct)
+    {
+        if (await _engine.FindAsync(pushed.Tag, ct) is { } tagged && !OwnsTag(pushed.Tag, tagged.ID))
+            return false;
+        await _engine.TagAsync(pushed.Id, pushed.Tag, ct);
+        return true;
+    }
+
     private async Task<bool> TryRemoveAsync(UnusedImage unused, CancellationToken ct)
     {
-        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(unused.Entries[0].Name), ct);
-        if (!_records.Entries.Where(entry => entry.Name == unused.Entries[0].Name && entry.Id == unused.Entries[0].Id)
-            .SequenceEqual(unused.Entries))
+        var image = unused.Entries[0];
+        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(image.Name), ct);
+        var current = _records.Entries.Where(entry => entry.Name == image.Name && entry.Id == image.Id);
+        if (!current.SequenceEqual(unused.Entries))
             return false; // pushed again in the meantime
-        if (unused.Entries[0].Pushed.Length > 0)
-            await _pins.WithoutPinAsync(unused.Entries[0].Id, RemoveAsync, ct);
+        if (image.Pushed.Length > 0)
+            await _pins.WithoutPinAsync(image.Id, RemoveAsync, ct);
         else
             await RemoveAsync();
         return true;

@@ -4,10 +4,8 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Parses the Docker log of a container with a TTY, which lacks the usual stream headers. Each message begins with a
-/// timestamp, and ends at a newline or after 16 KiB.
-/// </summary>
+/// <summary>Parses the Docker log of a container with a TTY, which has no stream headers. A message begins with a
+/// timestamp, and ends at a newline or after 16 KiB.</summary>
 internal static class LogTerminal
 {
     private const int MessageBytes = 16 * 1024;
@@ -40,11 +38,12 @@ internal static class LogTerminal
         if (!complete || window.IsEmpty)
             return false;
         var bytes = window.ToArray();
-        var stamp = EngineLogEntry.TryParseStamp(bytes, out _, out var length) ? length : 0;
-        var newline = bytes.AsSpan(stamp).IndexOf((byte)'\n');
-        var text = newline >= 0 && newline < MessageBytes ? newline + 1 : Math.Min(bytes.Length - stamp, MessageBytes);
-        message = EngineLogEntry.Parse(LogStream.Stdout, bytes.AsMemory(0, stamp + text), last);
-        buffer = buffer.Slice(stamp + text);
+        var stampEnd = EngineLogEntry.TryParseStamp(bytes, out _, out var length) ? length : 0;
+        var newline = bytes.AsSpan(stampEnd).IndexOf((byte)'\n');
+        var endsAtNewline = newline is >= 0 and < MessageBytes;
+        var end = stampEnd + (endsAtNewline ? newline + 1 : Math.Min(bytes.Length - stampEnd, MessageBytes));
+        message = EngineLogEntry.Parse(LogStream.Stdout, bytes.AsMemory(0, end), last);
+        buffer = buffer.Slice(end);
         return true;
     }
 }

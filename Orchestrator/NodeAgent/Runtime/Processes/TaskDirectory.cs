@@ -1,9 +1,7 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// A task's state on disk, which survives daemon restarts. The daemon writes <c>spec</c> and the shim writes the
-/// rest, each file atomically. <c>run</c> marks the task as started, and <c>exit</c> as exited.
-/// </summary>
+/// <summary>A task's state on disk, which survives daemon restarts. The daemon writes <c>spec</c>, and the shim the
+/// rest, each file atomically. <c>run</c> marks the task as started, <c>exit</c> as exited.</summary>
 internal sealed class TaskDirectory(string root, string taskId)
 {
     internal string Path { get; } = System.IO.Path.Combine(root, taskId);
@@ -29,7 +27,6 @@ internal sealed class TaskDirectory(string root, string taskId)
     /// <summary>Rotation uses increasing numbers, so a file is never renamed while being read.</summary>
     internal string LogFile(int number) => File($"log.{number}");
 
-    /// <summary>The numbers of the log files that exist, ascending.</summary>
     internal List<int> LogNumbers()
     {
         var numbers = new List<int>();

@@ -5,11 +5,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Writes task output in the Kubernetes CRI log format: <c>2026-01-31T10:20:30.1234567Z stdout F text</c>.
-/// <c>P</c> instead of <c>F</c> marks a partial line. When a file is full, the next number is opened and the oldest
-/// file is deleted. A full disk drops lines but never fails the task; the loss is logged once there is space.
-/// </summary>
+/// <summary>Writes task output to rotating files in the Kubernetes CRI log format:
+/// <c>2026-01-31T10:20:30.1234567Z stdout F text</c>, with <c>P</c> instead of <c>F</c> for a partial line. A full disk
+/// drops lines but never fails the task; the loss is logged once there is space.</summary>
 internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, TimeProvider time) : IDisposable
 {
     internal const int MaxLineBytes = 64 << 10;
@@ -49,7 +47,6 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         Flush();
     }
 
-    /// <summary>Writes any unterminated last lines.</summary>
     internal void Finish()
     {
         if (_stdout.WrittenCount > 0)

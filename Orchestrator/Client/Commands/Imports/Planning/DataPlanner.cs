@@ -4,10 +4,9 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <param name="NodeId">the id of the swarmnet node</param>
 internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
-/// <summary>
-/// Plans an import from Docker Swarm (old) to swarmnet (new) so that each replica (slot) stays with its data. It reads
-/// the nodes from the tasks, chooses among same-named volumes on several nodes (copies), and reports blocking problems.
-/// </summary>
+/// <summary>Plans an import from Docker Swarm (old) to swarmnet (new) so that each replica (slot) stays with its data.
+/// It finds each slot's node from the tasks, chooses among same-named volumes on several nodes (copies), and checks
+/// each service. Here, a "node" is a Swarm node ID, and a "host" is its host name in swarmnet.</summary>
 internal sealed class DataPlanner
 {
     private readonly ImportState _state;
@@ -49,7 +48,7 @@ internal sealed class DataPlanner
         && TaskStorage.Of(service, New).Any(storage => storage.Kind == StorageKind.HostPath
             || (storage is { Kind: StorageKind.Local, IsPerSlot: false } && HostsOf(service).Count > 1));
 
-    /// <summary>By precedence: the nodes of running tasks, of the import's saved record, then of ended tasks.</summary>
+    /// <summary>Each slot's node, or "". Running tasks win, then the import's saved record, then ended tasks.</summary>
     private string[] NodesFromTasks(OldService service)
     {
         var storages = TaskStorage.Of(service, New).Where(storage => storage.IsOnHost).ToList();
@@ -60,23 +59,34 @@ internal sealed class DataPlanner
         // Once the import has begun to stop the service, only the record counts, unless the import is being undone.
         if (service.Record is { Phase: not CutoverPhase.Returning })
             return slotNodes;
+        AssignRunningTasks(service, slotNodes, hasDataPerSlot: storages.Exists(storage => storage.IsPerSlot));
+        if (storages.TrueForAll(storage => storage.Kind == StorageKind.HostPath)) // volumes are searched for instead
+            AssignEndedTasks(service, slotNodes);
+        return slotNodes;
+    }
+
+    private void AssignRunningTasks(OldService service, string[] slotNodes, bool hasDataPerSlot)
+    {
         var running = Old.RunningOf(service);
         foreach (var task in running.Where(task => task.Slot >= 1 && task.Slot <= slotNodes.Length))
             slotNodes[task.Slot - 1] = task.NodeId!;
         // Scaling down leaves gaps in Swarm's slots, but both systems number new tasks from 1.
         foreach (var task in running.Where(task => task.Slot > slotNodes.Length))
-            if (storages.Exists(storage => storage.IsPerSlot))
+            if (hasDataPerSlot)
                 Block($"service {service.Name}", $"slot {task.Slot} has its own data, but new tasks get the slots 1 to "
                     + $"{slotNodes.Length}: scale the service to {task.Slot} replicas first");
             else if (Array.IndexOf(slotNodes, "") is >= 0 and var free)
                 slotNodes[free] = task.NodeId!;
-        if (storages.TrueForAll(storage => storage.Kind == StorageKind.HostPath))
-            foreach (var task in Old.Newest(service, task => task.Status.ContainerStatus?.ContainerId.Length > 0))
-                if (slotNodes.ElementAtOrDefault(task.Slot - 1) == "")
-                    slotNodes[task.Slot - 1] = task.NodeId ?? "";
-        return slotNodes;
     }
 
+    private void AssignEndedTasks(OldService service, string[] slotNodes)
+    {
+        foreach (var task in Old.Newest(service, task => task.Status.ContainerStatus?.ContainerId.Length > 0))
+            if (slotNodes.ElementAtOrDefault(task.Slot - 1) == "")
+                slotNodes[task.Slot - 1] = task.NodeId ?? "";
+    }
+
+    /// <summary>One copy is bound to its node. Several copies, or those of a global service, stay per node.</summary>
     private void PlanVolume(string name, List<VolumeUse> all)
     {
         var subject = $"volume {name}";
@@ -88,12 +98,13 @@ internal sealed class DataPlanner
         foreach (var node in nodes.Where(_state.IsReachable))
             if (!New.HostsWith(name).Contains(_state.HostOf(node)))
                 Block(subject, $"it does not exist on node {Old.NodeName(node)}");
+        var hasSingleReplicaUser = replicated.Exists(use => use.Service.Replicas is not > 1);
         if (nodes is [var only])
             Bind(name, only, replicated);
-        else if (nodes.Count > 1 && replicated.Exists(use => use.Service.Replicas is not > 1))
+        else if (nodes.Count > 1 && hasSingleReplicaUser)
             Block(subject, $"{ImportState.Join(replicated.Select(use => use.Service.Name))} use different copies, on "
                 + $"{Names(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
-        if (nodes.Count > 1 || uses.Count > replicated.Count)
+        if (nodes.Count > 1 || uses.Exists(use => use.Service.IsGlobal))
             CheckPerNodeCopies(name, nodes);
         WarnOfOtherWriters(name);
     }
@@ -101,29 +112,36 @@ internal sealed class DataPlanner
     /// <returns>the Swarm nodes whose copies are used: by <c>--volume</c>, else by tasks, else by a search</returns>
     private List<string> ChooseNodes(string name, List<VolumeUse> uses)
     {
-        var subject = $"volume {name}";
         var nodes = uses.Select(NodeOf).Where(node => node.Length > 0).Distinct().ToList();
         if (_state.VolumeChoices.TryGetValue(name, out var choice))
-        {
-            if (Old.Nodes.Where(node => NameSearch.NameOf(node) == choice || node.Id == choice)
-                .MinBy(node => node.Status.State == "down") is not { } chosen)
-                Block(subject, $"--volume names {choice}, which is not a node of the old swarm");
-            else if (nodes.Exists(node => node != chosen.Id))
-                Block(subject, $"--volume names {choice}, but Swarm uses the copy on {Names(nodes)}");
-            else
-                return [chosen.Id];
-            return nodes;
-        }
+            return ApplyUserChoice(name, choice, nodes);
         if (nodes.Count == 0 && uses.Count > 0)
             return FindCopies(name);
-        // A replica without a task may share the only copy in use, unless another copy could be its own.
-        if (nodes is not [var used] || uses.Find(use => NodeOf(use).Length == 0) is not { } idle)
-            return nodes;
+        if (nodes is [var used] && uses.Find(use => NodeOf(use).Length == 0) is { } idle)
+            CheckReplicaWithoutTask(name, idle, used);
+        return nodes;
+    }
+
+    private List<string> ApplyUserChoice(string name, string choice, List<string> nodes)
+    {
+        var chosen = Old.Nodes.Where(node => NameSearch.NameOf(node) == choice || node.Id == choice)
+            .MinBy(node => node.Status.State == "down"); // a host that rejoined also has a stale node
+        if (chosen is not null && nodes.TrueForAll(node => node == chosen.Id))
+            return [chosen.Id];
+        Block($"volume {name}", chosen is null
+            ? $"--volume names {choice}, which is not a node of the old swarm"
+            : $"--volume names {choice}, but Swarm uses the copy on {Names(nodes)}");
+        return nodes;
+    }
+
+    /// <summary>Such a replica may share the only copy in use, unless another copy could be its own.</summary>
+    private void CheckReplicaWithoutTask(string name, VolumeUse idle, string used)
+    {
+        var subject = $"volume {name}";
         if (New.HostsWith(name).Where(host => host != _state.HostOf(used)).ToList() is [_, ..] others)
             Block(subject, $"{idle.Service.Name}.{idle.Slot} has no running task, and its data may be the copy on "
                 + $"{ImportState.Join(others)}: start it first, or let it share the copy in use with --volume "
                 + $"{name}={Old.NodeName(used)}");
-        return nodes;
     }
 
     /// <summary>Skips Swarm's existing services other than jobs, because <see cref="UnitLinks"/> covers them.</summary>
@@ -165,16 +183,23 @@ internal sealed class DataPlanner
                     + Old.NodeName(NodeOf(use)));
         if (_state.NewNode(node) is not { Description.Hostname: { } host } target)
             return; // CheckService reports the missing node
-        var alreadyMoved = Old.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
-        foreach (var copy in New.CopiesOf(name))
-            if (copy.Operation is { } operation)
-                Block(subject, $"it is {operation}");
-            else if (copy.UsedBy.Any(task => copy.NodeId != target.Id || !alreadyMoved.Contains(task.Split('.')[0])))
-                Block(subject, $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
+        CheckUnusedInSwarmnet(name, target.Id);
         if (New.HostsWith(name).Where(other => other != host).ToList() is [_, ..] others)
             Findings.Add(new(subject, $"the data on {host} is used, and the other copies, on "
                 + $"{ImportState.Join(others)}, are left alone"));
         Bindings.Add(new(name, target.Id, host));
+    }
+
+    /// <summary>Only tasks (<c>SERVICE.SLOT</c>) of imported services may use it, and only on that node.</summary>
+    private void CheckUnusedInSwarmnet(string name, string newNodeId)
+    {
+        var imported = Old.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
+        foreach (var copy in New.CopiesOf(name))
+            if (copy.Operation is { } operation)
+                Block($"volume {name}", $"it is {operation}");
+            else if (copy.UsedBy.Any(task => copy.NodeId != newNodeId || !imported.Contains(task.Split('.')[0])))
+                Block($"volume {name}",
+                    $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
     }
 
     /// <summary>A task uses its node's existing copy only if swarmnet has no conflicting record of it.</summary>
@@ -187,11 +212,12 @@ internal sealed class DataPlanner
         else
             Findings.Add(new($"volume {name}", "each node keeps its own copy"));
 
-        bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || IsMismatch(copy);
+        bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || !FitsHosts(copy);
 
-        bool IsMismatch(VolumeCopyDto copy) => copy.PerNode
-            ? copy.Slots.Count > 0 && !hosts.Contains(copy.Node)
-            : nodes.Count != 1 || !hosts.Contains(copy.Node);
+        // A per-node record matters only if it holds a slot's data. Any other record must be on the only host.
+        bool FitsHosts(VolumeCopyDto copy) => copy.PerNode
+            ? copy.Slots.Count == 0 || hosts.Contains(copy.Node)
+            : nodes.Count == 1 && hosts.Contains(copy.Node);
     }
 
     private void CheckService(OldService service)
@@ -203,19 +229,10 @@ internal sealed class DataPlanner
                 + "differ: use a fixed name, or one with .Service.Name, .Task.Slot or .Node.Hostname");
         if (!storages.Exists(storage => storage.IsOnHost))
             return;
-        var running = Old.RunningOf(service);
-        var nodes = _slotNodes[service].Concat(running.Select(task => task.NodeId!)).Where(node => node.Length > 0);
-        foreach (var node in nodes.Distinct())
-            if (!_state.IsReachable(node))
-                Block(subject, $"its data is on {Old.NodeName(node)}, which " + (_state.HostOf(node) is null
-                    ? "is not a swarmnet node: join that host"
-                    : "swarmnet cannot reach through Docker: see swarmnet node ls"));
-            else if (running.Any(task => task.NodeId == node && LacksContainer(task)))
-                Block(subject, $"swarmnet's node {_state.HostOf(node)} does not have its container, so it may be "
-                    + "another host with the same name, or the task has just ended");
-            else if (storages.Exists(storage => storage.IsPerHostname) && _state.HostOf(node) != Old.NodeName(node))
-                Block(subject, $"a mount uses the host name, and {Old.NodeName(node)} is {_state.HostOf(node)} "
-                    + "in swarmnet");
+        var runningNodes = Old.RunningOf(service).Select(task => task.NodeId!);
+        foreach (var node in _slotNodes[service].Concat(runningNodes).Where(node => node.Length > 0).Distinct())
+            if (NodeProblem(service, node, storages.Exists(storage => storage.IsPerHostname)) is { } problem)
+                Block(subject, problem);
         foreach (var storage in storages.Where(storage => storage.Kind == StorageKind.HostPath && !service.IsGlobal))
             if (storage.IsPerSlot && HostsOf(service).Count > 1)
                 Block(subject, $"each slot has its own {storage.Mount.Source}, on different nodes, and swarmnet keeps "
@@ -223,6 +240,22 @@ internal sealed class DataPlanner
             else if (HostsOf(service).Count == 0)
                 Findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject,
                     $"it writes to {storage.Name} on its host, and no task shows which host that is"));
+    }
+
+    /// <returns>why swarmnet might not find the service's data on that node; null if it will</returns>
+    private string? NodeProblem(OldService service, string node, bool mountsByHostname)
+    {
+        if (!_state.IsReachable(node))
+            return $"its data is on {Old.NodeName(node)}, which " + (_state.HostOf(node) is null
+                ? "is not a swarmnet node: join that host"
+                : "swarmnet cannot reach through Docker: see swarmnet node ls");
+        if (Old.RunningOf(service).Any(task => task.NodeId == node && LacksContainer(task)))
+            return $"swarmnet's node {_state.HostOf(node)} does not have its container, so it may be "
+                + "another host with the same name, or the task has just ended";
+        if (mountsByHostname && _state.HostOf(node) != Old.NodeName(node))
+            return $"a mount uses the host name, and {Old.NodeName(node)} is {_state.HostOf(node)} "
+                + "in swarmnet";
+        return null;
     }
 
     private bool LacksContainer(TaskDto task) => task.Status.State == "running"

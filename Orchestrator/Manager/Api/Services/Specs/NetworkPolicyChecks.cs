@@ -25,7 +25,7 @@ internal static class NetworkPolicyChecks
             throw ApiException.Bad($"label {option.Label}: cannot be enforced on the network "
                 + $"{state.Network(new(other.Network))?.Spec.Name ?? other.Network}: use only overlay networks");
 
-        // The preview of a stack omits the networks that are yet to be created. Admit checks the actual write.
+        // A stack's preview lacks the networks that are yet to be created, so Admit checks its actual write.
         if (!spec.Labels.ContainsKey(StackLabels.Namespace))
             RequireNetwork(state, spec);
     }
@@ -34,7 +34,7 @@ internal static class NetworkPolicyChecks
     public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
     {
         foreach (var change in changes)
-            if (change is { BasedOn: 0, Value: ServiceRevision revision })
+            if (change is { BasedOn: 0, Value: ServiceRevision revision }) // 0: the object is being created
                 RequireNetwork(state, revision.Spec);
     }
 

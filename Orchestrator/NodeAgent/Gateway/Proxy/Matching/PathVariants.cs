@@ -2,10 +2,8 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
-/// <summary>
-/// Models every interpretation that a server may give a path. Servers may decode it repeatedly, ignore case, split at
-/// backslashes, drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.
-/// </summary>
+/// <summary>Models how servers may interpret a path: they may decode it repeatedly, ignore case, split at backslashes,
+/// drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.</summary>
 /// <param name="segments">the normalized segments, none of them empty</param>
 /// <param name="fixedCount">the number of leading segments that every interpretation has at the same position</param>
 internal sealed class PathVariants(List<string> segments, int fixedCount)
@@ -29,7 +27,7 @@ internal sealed class PathVariants(List<string> segments, int fixedCount)
                 var name = folded.TrimEnd('.');
                 if (name.Length > 0)
                     segments.Add(name);
-                isFixed &= parts.Length == 1 && name.Length > 0;
+                isFixed &= parts.Length == 1 && name.Length > 0; // servers disagree on splits and empty segments
             }
             if (isFixed)
                 fixedCount = segments.Count;
