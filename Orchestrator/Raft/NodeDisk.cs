@@ -72,10 +72,8 @@ internal sealed partial class NodeDisk(
         }, () => onDone(bytes));
     }
 
-    /// <summary>
-    /// Completes when a new key is durable. Does nothing while files with an old key remain, because that rotation
-    /// must finish first. Unlike the other methods, it may be called from any thread.
-    /// </summary>
+    /// <summary>Completes when a new key is durable. Unlike the other methods, callable from any thread.</summary>
+    /// <remarks>Does nothing while files with an old key remain, because that rotation must finish first.</remarks>
     /// <exception cref="LogException">the key could not be written; the storage is then unusable</exception>
     public Task RotateKeyAsync() => _log.RunAsync(() =>
     {

@@ -3,7 +3,6 @@ using Orchestrator.Client.Commands;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>A command with additional metadata for help, parsing and completion.</summary>
 internal sealed class CliCommand : Command
 {
     public const string ArgumentsName = "ARGUMENTS";

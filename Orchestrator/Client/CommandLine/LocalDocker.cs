@@ -7,7 +7,6 @@ namespace Orchestrator.Client.CommandLine;
 internal static class LocalDocker
 {
     /// <param name="output">receives the standard output; standard error goes to the user</param>
-    /// <returns>the exit code</returns>
     public static async Task<int> RunAsync(DockerCall call, Stream output, CancellationToken ct)
     {
         using var process = Start(call);

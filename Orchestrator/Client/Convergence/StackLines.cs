@@ -30,7 +30,7 @@ internal static class StackLines
     private static IEnumerable<string> LinesOf(ObservedService service, LineStyle style)
     {
         var (state, progress, verdict) = service;
-        yield return state.FirstRunAt is not null
+        yield return state.FirstRunAt is not null // a scheduled job that has not run yet
             ? $"{state.Name}: {verdict.Message}"
             : $"{state.Name}: {progress.Done} out of {progress.Total} tasks" + (verdict.Kind switch
             {
@@ -38,7 +38,7 @@ internal static class StackLines
                 VerdictKind.Converged when state.IsUnverified => $", {state.UpdateMessage}",
                 VerdictKind.Converged => state.IsJob ? " completed" : ", converged",
                 _ when state.UpdateState == "rollback_started" => $", rolling back: {state.UpdateMessage}",
-                _ when state.IsHeld || state.IsAnalyzed => $", {state.UpdateMessage}",
+                _ when state.IsHeld || state.IsAnalyzed => $", {state.UpdateMessage}", // awaits a job or an analysis
                 _ => "",
             });
         foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxTaskErrors))

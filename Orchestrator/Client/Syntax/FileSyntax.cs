@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Syntax;
 
 public static class FileSyntax
 {
-    /// <summary><c>db_password</c>, or <c>source=db_password,target=password,uid=0,gid=0,mode=0440,follow=false</c>.
-    /// <c>source=db_password,env=PASSWORD</c> is a variable.</summary>
+    /// <summary>Parses <c>--secret</c> or <c>--config</c>: a name, or <c>source=db_password,target=password,...</c>.
+    /// <c>env=NAME</c> sets a variable instead of a file, and <c>follow=false</c> pins the version.</summary>
     /// <exception cref="FormatException">the text is invalid</exception>
     public static T Parse<T>(string text) where T : class, INamedFile, new()
     {

@@ -8,10 +8,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>
-/// The HTTP transport to one daemon. Commands call the typed extension methods of each resource's client instead.
-/// Every failure is a <see cref="CliException"/>.
-/// </summary>
+/// <summary>The HTTP transport to one daemon. Every failure is a <see cref="CliException"/>.</summary>
+/// <remarks>Commands call the typed extension methods of each resource's client instead.</remarks>
 public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposable
 {
     internal const int MaxBody = 256 * 1024 * 1024;

@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Queues the backups that are due, records overdue ones, and bounds the history. Pure.</summary>
+/// <summary>Queues due backups, records overdue ones, and trims the history of runs, like a CronJob. Pure.</summary>
 public static class BackupScheduler
 {
     /// <summary>The finished runs that are kept for each volume, besides its last successful backup.</summary>
     public const int KeptRuns = 10;
 
-    /// <summary>How long a client can read the result of a run whose volume has no policy.</summary>
+    /// <summary>How long a client can read the result of a run whose volume has no scheduled backups.</summary>
     private static readonly TimeSpan OrphanLifetime = TimeSpan.FromMinutes(10);
 
     public static BackupRun NewRun(BackupPolicy policy, string volume, string id, DateTimeOffset now) => new()
@@ -34,7 +34,7 @@ public static class BackupScheduler
     /// Runs after the cluster state is restored. Drops unfinished runs, because repeating a volume restore would
     /// discard newer data. Restarts the schedules, because an immediate backup of outdated data would be the newest.
     /// </summary>
-    /// <param name="identity">random, for the restored cluster's snapshots</param>
+    /// <param name="identity">random; distinguishes this cluster's snapshots from the original cluster's</param>
     public static IEnumerable<Change> AfterClusterRestore(StateSnapshot state, DateTimeOffset now, string identity) =>
     [
         Change.Update(state.Cluster! with
@@ -55,7 +55,8 @@ public static class BackupScheduler
             [.. catalog.StatusOf(policy, now).Where(status => status.Overdue).Select(status => status.Volume)];
         if (JobSchedule.WasClockCorrected(policy.ScheduledUntil, now))
             return [Change.Update(policy with { ScheduledUntil = now })];
-        if (!(DueAt(policy) <= now))
+        var isDue = DueAt(policy) <= now;
+        if (!isDue)
             return overdue.SequenceEqual(policy.Overdue) ? [] : [Change.Update(policy with { Overdue = overdue })];
         return
         [
@@ -71,8 +72,9 @@ public static class BackupScheduler
     {
         var (ns, volume) = (runs[0].Namespace, runs[0].Volume);
         var hasPolicy = catalog.PolicyOf(ns, volume) is not null;
-        var isScheduled = hasPolicy && (volume.Length == 0 || BackupPolicy.IsTemplate(volume)
-            || BackupCatalog.ActiveCopies(state, ns, volume).Length > 0);
+        var isClusterState = volume.Length == 0;
+        var isScheduled = hasPolicy && (isClusterState || BackupPolicy.IsTemplate(volume)
+            || BackupCatalog.ActiveCopies(state, ns, volume).Length > 0); // the volume exists on some node
         // The last backup outlives the volume, so that the next backup notices a new volume of that name.
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Backups;
 /// </summary>
 public static class RestoreEffects
 {
-    /// <summary>The other volumes that the restore may replace. The backup, which is chosen later, decides.</summary>
+    /// <summary>The other volumes that the restore may replace, depending on the snapshot that it chooses.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
         run.IsAlone || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
@@ -26,29 +26,36 @@ public static class RestoreEffects
     /// <summary>One warning for each independent risk to data or availability.</summary>
     public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
-        if (run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
+        var overwritesWithDump = run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false };
+        if (overwritesWithDump)
             yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
                 + "be copied" + (new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume) is
                     { Settings.Command.IsEmpty: false } ? ". The present data is dumped first" : "");
         if (run.Replica is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
-            yield break;
+            yield break; // the remaining risks concern a single volume on a known target node
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
         if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
-        var dropsFiles = run is { LoadsNewCopy: true, CopiesFiles: false, UsesScratchService: false };
-        if (dropsFiles && copies is [var present] && state.Node(present.NodeId) is { IsDown: false }
-            && !new VolumeUsers(state).IsMissing(present))
-            yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
-        if (run.LoadsNewCopy && copies is [var replaced] && LoadReadiness.WriterOf(state, replaced) is { } writer
-            && UsesHostNetwork(state.SpecOf(writer), target))
-            yield return $"task {state.NameOf(writer)} may listen on the address of node "
-                + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
+        if (run.LoadsNewCopy && copies is [var replaced])
+            foreach (var risk in DumpLoadRisks(state, run, replaced, target))
+                yield return risk;
         if (new RestoreTargets(state, run.Namespace, run.Volume).RejectionBy(target) is { } refusal)
             yield return $"the volume's tasks will wait after the restore, because {refusal}";
         foreach (var copy in copies)
             if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
                 yield return warning;
+    }
+
+    /// <summary>The risks of loading a dump into a new copy, which replaces the present one.</summary>
+    private static IEnumerable<string> DumpLoadRisks(StateSnapshot state, BackupRun run, Volume present, Node target)
+    {
+        var dropsFiles = !run.CopiesFiles && !run.UsesScratchService;
+        if (dropsFiles && state.Node(present.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(present))
+            yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
+        if (LoadReadiness.WriterOf(state, present) is { } writer && UsesHostNetwork(state.SpecOf(writer), target))
+            yield return $"task {state.NameOf(writer)} may listen on the address of node "
+                + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
     }
 
     private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>

@@ -7,9 +7,10 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// The state machine of a run: one volume's backup or restore. Runs for volumes of the same tasks form a group, and
-/// advance together. A copy is a volume's data on one node; tasks use the active one. A hold locks a copy for the run,
-/// and changes in the same transaction as the phase. A lineage is the data's ID, and changes when the volume starts
-/// over. A dump is a database export, which one replica may save or load for all. Pure; one instance per decision.
+/// advance together. Each method returns the changes of one transition. Pure; one instance per decision.
+/// <para>A copy is a volume's data on one node; tasks use the active one. A hold is the run's lock on a copy, and
+/// changes in the same transaction as the phase. A lineage is the data's ID, and changes when the volume is wiped.
+/// A dump is a database export, as from pg_dump, which one replica may save or load for all.</para>
 /// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
 /// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
 /// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the switch to that copy.</para>
@@ -48,7 +49,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     public ImmutableArray<Change> Wait(string reason) =>
-        [.. Runs.Where(m => m.Waiting != reason).Select(m => Change.Update(m with { Waiting = reason }))];
+        [.. Runs.Where(r => r.Waiting != reason).Select(r => Change.Update(r with { Waiting = reason }))];
 
     /// <summary>Leaves the phase Queued by locking the copies of all runs.</summary>
     /// <param name="runs">from <see cref="RunGroups.Create"/></param>
@@ -62,10 +63,10 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Wait(reason);
         if (Array.Find(runs, entry => ActiveCopies(entry).Length > 1) is { } several)
             return Fail(MultipleCopiesError(several.Volume));
-        // A volume's backup and a dump for the running task use the active copy's node. Other restores have their own.
+        // A restore into a new copy has its own target node. Any other run of a volume uses the active copy's node.
+        var restoresToNewCopy = run.LoadsNewCopy || (run.IsRestore && run.Settings.Command.IsEmpty);
         var node = run.NodeId;
-        var restoresFiles = run.IsRestore && run.Settings.Command.IsEmpty;
-        if (!run.IsCluster && !run.LoadsNewCopy && !restoresFiles)
+        if (!run.IsCluster && !restoresToNewCopy)
         {
             if (ActiveCopies(run) is not [{ IsCreated: true } copy])
                 return Fail($"volume {run.Volume} does not exist");
@@ -143,8 +144,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (result.Note.Length > 0 && state.Format >= Formats.Version05)
             next = next with { Note = result.Note };
         next = next.WithWarning(result.Warning);
-        if (result.Error.Length > 0)
-            return AfterError(next, result.Error);
+        return result.Error.Length > 0 ? AfterError(next, result.Error) : AfterSuccess(next, result, listings);
+    }
+
+    private ImmutableArray<Change> AfterSuccess(
+        BackupRun next, ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
+    {
         var done = result.Bytes > 0 ? next with { BytesDone = result.Bytes, BytesTotal = result.Bytes } : next;
         return run.Phase switch
         {
@@ -152,7 +157,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             BackupPhase.Preparing => BeginBackup(new(state, run.Namespace, listings)),
             BackupPhase.Precopying =>
                 Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
-            BackupPhase.Saving when Runs.Length > 1 => [Change.Update(done)],
+            BackupPhase.Saving when Runs.Length > 1 => [Change.Update(done)], // EndSaving advances the group
             BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
             BackupPhase.Restoring when run.CopiesFiles =>
                 CopyProblemOf(run) is { } problem ? Fail(problem) : BeginDumpLoad(),
@@ -172,14 +177,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         }
     }
 
-    /// <summary>
-    /// Ends the group, none of whose steps may be running. A backup whose snapshots are saved has succeeded, even if
-    /// the pruning fails.
-    /// </summary>
+    /// <summary>Ends the group. A backup whose snapshots are saved has succeeded, even if the pruning fails.</summary>
+    /// <remarks>No restic command of the group may be running.</remarks>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
         ? Release(BackupPhase.Succeeded,
-            Runs.Select(m => m.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
-        : Release(BackupPhase.Failed, Runs.Select(m => m with { Error = error }));
+            Runs.Select(r => r.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
+        : Release(BackupPhase.Failed, Runs.Select(r => r with { Error = error }));
 
     private static VolumeHold HoldOf(BackupRun entry) => new()
     {
@@ -243,8 +246,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return null;
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveCopies(run)[0]);
         return siblings.Except(Runs.Select(entry => entry.Volume)).Any()
-            ? Release(
-                BackupPhase.Queued, Runs.Select(m => m with { Group = "", StoppedAt = null, Warning = "" }))
+            ? Release(BackupPhase.Queued, Runs.Select(r => r with { Group = "", StoppedAt = null, Warning = "" }))
             : null;
     }
 
@@ -258,8 +260,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         List<string> warnings = [];
         foreach (var entry in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithLineage(history)])
             prepared.Add(PrepareBackup(entry, history, catalog, warnings));
-        return Enter(
-            SnapshotNames.KindOf(run) == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
+        var stopsTasks = SnapshotNames.KindOf(run) == SnapshotNames.Stop;
+        return Enter(stopsTasks ? BackupPhase.Precopying : BackupPhase.Saving,
             prepared.Select(entry => entry.WithWarning(string.Join("; ", warnings.Distinct()))));
     }
 
@@ -267,32 +269,40 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private BackupRun PrepareBackup(
         BackupRun entry, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
-        var kind = SnapshotNames.KindOf(run);
         var (repository, listed) = (entry.Settings.Repository, history.ListingOf(entry.Volume)!.Result);
         if (listed.IsNewRepository && catalog.BackupsOf(run.Namespace, entry.Volume).Any(earlier =>
                 earlier.Phase == BackupPhase.Succeeded && earlier.Settings.Repository.Location == repository.Location))
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
-        var lineage = "";
-        Volume?[] copies = run.Replica is null ? [.. ActiveCopies(entry)] : [new ReplicaRun(state, entry).Copy];
-        if (copies is [{ } copy])
-        {
-            lineage = entry.AcceptsData ? copy.Lineage : history.LineageOf(entry.Volume).AcceptedLineage(copy, repository);
-            if (lineage != copy.Lineage)
-                warnings.Add(ReplacedWarning(entry));
-            if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
-                warnings.Add(unsaved);
-        }
+        var lineage = CheckLineage(entry, history, warnings);
+        // Only the snapshots of this cluster, and of the clusters that it was restored from, can be a parent.
         var related = history.SnapshotsOf(entry.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
         if (related is [.., var newest] && history.Owners.HasDiverged(newest))
             warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
                 + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
-        var parent = related.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == kind);
+        var parent = related.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == SnapshotNames.KindOf(run));
         return entry with
         {
             Parent = parent?.Id ?? "", Lineage = lineage,
             IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
+    }
+
+    /// <summary>Returns the accepted lineage (empty without a single copy), and warns about the copy's data.</summary>
+    private string CheckLineage(BackupRun entry, SnapshotHistory history, List<string> warnings)
+    {
+        Volume?[] copies = run.Replica is null ? [.. ActiveCopies(entry)] : [new ReplicaRun(state, entry).Copy];
+        if (copies is not [{ } copy])
+            return "";
+        var lineage = entry.AcceptsData
+            ? copy.Lineage
+            : history.LineageOf(entry.Volume).AcceptedLineage(copy, entry.Settings.Repository);
+        if (lineage != copy.Lineage)
+            warnings.Add(ReplacedWarning(entry));
+        var isDump = SnapshotNames.KindOf(run) == SnapshotNames.Dump;
+        if (!isDump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
+            warnings.Add(unsaved);
+        return lineage;
     }
 
     private static string ReplacedWarning(BackupRun entry) => RunGroups.ErrorOf(entry,
@@ -312,7 +322,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail(e.Message);
         }
         if (runs[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
-            return Enter(BackupPhase.Importing, runs);
+            return Enter(BackupPhase.Importing, runs); // a dump for the running task needs no new copy
         // A group is queued again to take all its holds at once, so that two operations cannot deadlock.
         return runs.Length > 1 ? Release(BackupPhase.Queued, runs) : BeginDownload(runs);
     }
@@ -387,21 +397,28 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>Enters the phase, releases the group's holds, and completes or undoes the load of a dump.</summary>
     private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> runs)
     {
-        if (phase == BackupPhase.Failed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
-            runs = runs.Select(entry => entry.WithWarning(
-                "the command may have applied a part of the dump: repeat the restore before you use the data"));
-        if (phase == BackupPhase.Failed && run.IsRestore && state.Format >= Formats.Version05)
-            runs = runs.Select(entry => entry with { FailedIn = run.Phase });
         IEnumerable<Change> tasks = [];
         if (LoadingCopy is { } loading)
             tasks = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _draft, loading, now)
                 : DumpLoads.Undo(state, _draft, loading, now);
-        foreach (var copy in Runs.SelectMany(m => CopiesOf(m).Where(copy => IsHeldBy(copy, m))).ToArray())
+        foreach (var copy in Runs.SelectMany(r => CopiesOf(r).Where(copy => IsHeldBy(copy, r))).ToArray())
             VolumeHolds.Release(_draft, copy);
-        return Enter(phase, run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
-            ? runs.Select(entry => entry with { Downtime = now - stopped })
-            : runs).AddRange(tasks).AddRange(ScratchServices.Remove(state, run));
+        return Enter(phase, runs.Select(entry => WithOutcome(entry, hasFailed: phase == BackupPhase.Failed)))
+            .AddRange(tasks).AddRange(ScratchServices.Remove(state, run));
+    }
+
+    /// <summary>Records the details of a failure, and the downtime, which the pruning does not extend.</summary>
+    private BackupRun WithOutcome(BackupRun entry, bool hasFailed)
+    {
+        if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
+            entry = entry.WithWarning(
+                "the command may have applied a part of the dump: repeat the restore before you use the data");
+        if (hasFailed && run.IsRestore && state.Format >= Formats.Version05)
+            entry = entry with { FailedIn = run.Phase };
+        return run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
+            ? entry with { Downtime = now - stopped }
+            : entry;
     }
 
     private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> runs)

@@ -3,10 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>
-/// Reconciles a job's tasks, up to its concurrency limit. A run is one execution, like a Kubernetes Job, and each of
-/// its slots must complete once. <see cref="JobRun.Template"/> is the number of the revision that its tasks use.
-/// </summary>
+/// <summary>Reconciles a job's tasks. A run is like a Kubernetes Job: each of its slots must complete once.</summary>
+/// <remarks><see cref="JobRun.Template"/> is the number of the revision that a run's tasks use.</remarks>
 internal static class JobTasks
 {
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
@@ -54,6 +52,7 @@ internal static class JobTasks
             plan.TryEvict(task, StopCause.RunEnded, "the job was scaled down");
     }
 
+    /// <summary>Creates tasks for slots that are neither taken nor complete, up to the concurrency limit.</summary>
     private static void FillFreeSlots(TaskPlan plan, ServiceMode mode, JobRun run)
     {
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();

@@ -8,7 +8,6 @@ namespace Orchestrator.Control.Scheduling;
 /// <param name="Hard">null for an expression that does not parse</param>
 internal sealed record ParsedConstraints(ImmutableArray<Constraint?> Hard, ImmutableArray<Constraint> Soft)
 {
-    /// <summary>The cache is cleared when it reaches this size.</summary>
     private const int MaxCached = 4096;
 
     private static readonly ConcurrentDictionary<string, Constraint?> Cache = new(StringComparer.Ordinal);

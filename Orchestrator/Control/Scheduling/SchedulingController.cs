@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Places waiting tasks whenever something changed that could let one fit.</summary>
+/// <summary>Schedules pending tasks when one may fit. As in kube-scheduler, events retry refused tasks.</summary>
 public sealed class SchedulingController : IController
 {
     private const string Pending = "pending";
@@ -52,22 +52,25 @@ public sealed class SchedulingController : IController
         }
         var hasNewWork = false;
         foreach (var key in keys)
+            hasNewWork |= RecordEvents(key, change.Snapshot, before);
+        var mayUnblockTask = (_events & _scheduler.Awaited) != 0;
+        return hasNewWork || mayUnblockTask ? [Pending] : [];
+    }
+
+    /// <returns>true if a task became pending, or must be retried because its service was relabelled</returns>
+    private bool RecordEvents(ChangedKey key, StateSnapshot after, StateSnapshot before)
+    {
+        // A change may have been reverted between the snapshots, so also compare with the last decision's state.
+        if (_decidedOn.Index > before.Index)
+            _events |= SchedulingEvents.Of(key, after, _decidedOn);
+        if (key.Table == Table.Tasks)
         {
-            if (key.Table == Table.Tasks)
-            {
-                var (task, old) = (change.Snapshot.Task(new(key.Key)), before.Task(new(key.Key)));
-                hasNewWork |= SchedulingEvents.StartsWaiting(task, old);
-                _events |= SchedulingEvents.OfTask(task, old);
-            }
-            else
-                _events |= SchedulingEvents.Of(key, change.Snapshot, before);
-            // A change may have been reverted between the snapshots, so also compare with the last decision's state.
-            if (_decidedOn.Index > before.Index)
-                _events |= SchedulingEvents.Of(key, change.Snapshot, _decidedOn);
-            if (SchedulingEvents.IsRelabelled(key, change.Snapshot, before))
-                hasNewWork |= _scheduler.ForceRetry(new ServiceId(key.Key));
+            var (task, old) = (after.Task(new(key.Key)), before.Task(new(key.Key)));
+            _events |= SchedulingEvents.OfTask(task, old);
+            return SchedulingEvents.StartsWaiting(task, old);
         }
-        return hasNewWork || (_events & _scheduler.Awaited) != 0 ? [Pending] : [];
+        _events |= SchedulingEvents.Of(key, after, before);
+        return SchedulingEvents.IsRelabelled(key, after, before) && _scheduler.ForceRetry(new ServiceId(key.Key));
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)
@@ -80,14 +83,14 @@ public sealed class SchedulingController : IController
         (_events, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
         var placed = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
         var preempted = decision.Preempted.Select(item => Evict(item, RefusalOf(item.For, decision), context.Now));
-        var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet();
-        var refused = decision.Refused
-            .Where(refusal => (refusal.Task.Status.Error != refusal.Reason
-                || refusal.Task.Nomination != refusal.Nomination) && !preemptors.Contains(refusal.Task.Id))
-            .Chunk(MaxReasonsPerBatch)
-            .Select(batch => StoreReasons(batch, context.Now));
+        var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet(); // Evict stores their reasons
+        var refused = decision.Refused.Where(refusal => HasChanged(refusal) && !preemptors.Contains(refusal.Task.Id))
+            .Chunk(MaxReasonsPerBatch).Select(batch => StoreReasons(batch, context.Now));
         return new ControllerDecision([.. placed, .. preempted, .. refused], decision.WakeAt);
     }
+
+    private static bool HasChanged(Refused refusal) =>
+        refusal.Task.Status.Error != refusal.Reason || refusal.Task.Nomination != refusal.Nomination;
 
     private static IEnumerable<ImmutableArray<Placed>> InBatches(ImmutableArray<Placed> placed)
     {

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Scheduler filters that reject nodes which cannot enforce or do not allow a security context.</summary>
-/// <remarks>An agent reports <see cref="AgentAbilities.Teams"/> if it supports those and namespaces.</remarks>
+/// <remarks><see cref="AgentAbilities.Teams"/> means that an agent supports security contexts and namespaces.</remarks>
 public static class SecurityFilters
 {
     internal static NodeFilter ProcessRuntime { get; } = new(

@@ -4,10 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Starts the slots of an <see cref="IdentityOptions.Ordered"/> service in ascending order: a slot's turn comes when
-/// all lower slots are ready. Only first starts wait, because the members of a quorum become ready only together.
-/// </summary>
+/// <summary>Starts each slot of an <see cref="IdentityOptions.Ordered"/> service once lower slots are ready.</summary>
+/// <remarks>Only first starts wait, because the members of a quorum become ready only together.</remarks>
 public static class OrderedStart
 {
     /// <summary>The task's slot has never been allowed to start. Meaningful only in an ordered service.</summary>

@@ -3,11 +3,8 @@ using System.Security.Cryptography;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>AES-256-GCM for data at rest, with a key derived per file.</summary>
-/// <remarks>
-/// The file's key is HKDF-SHA256 of a long-lived key with the file's random salt of 192 bits, so nonces need to be
-/// unique within one file only. The caller must ensure that.
-/// </remarks>
+/// <summary>AES-256-GCM for data at rest. Each file's key is HKDF-SHA256 of a long-lived key and a salt.</summary>
+/// <remarks>Each file has 192 random bits of salt, so the caller must keep nonces unique only within a file.</remarks>
 public sealed class AtRestCipher : IDisposable
 {
     public const int KeySize = 32;

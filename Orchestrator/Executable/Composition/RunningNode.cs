@@ -18,7 +18,6 @@ namespace Orchestrator.Executable.Composition;
 /// <param name="Manager">already running; null for a worker</param>
 internal sealed record RunningNodeContext(StoredNode State, LiveIdentity Identity, RunningManager? Manager);
 
-/// <summary>Callbacks from a running node to the daemon.</summary>
 /// <param name="Removed">the managers removed the node from the cluster</param>
 /// <param name="SaveIdentity">persists a new certificate</param>
 /// <param name="IdentityChanged">the new certificate is in use</param>
@@ -131,7 +130,6 @@ internal sealed class RunningNode : IAsyncDisposable
         return running;
     }
 
-    /// <summary>Creates this host's side of the cluster networks.</summary>
     public static NodeNetwork NetworkOf(StoredNode state, HostContext context)
     {
         var settings = new NodeNetworkSettings(

@@ -10,10 +10,8 @@ using Orchestrator.Manager.Api.WebUi;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>
-/// Authenticates browsers, including those on this host. Data needs the bearer token, which another site cannot make a
-/// browser send. Static files need <see cref="FileCookie"/> instead.
-/// </summary>
+/// <summary>Authenticates browsers, including those on this host. Static files need <see cref="FileCookie"/>.</summary>
+/// <remarks>Data needs the bearer token instead, which another site cannot make a browser send.</remarks>
 internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : IAuthenticator
 {
     /// <summary>Browsers cannot set a WebSocket's headers, and proxies log URLs: the token is a subprotocol.</summary>

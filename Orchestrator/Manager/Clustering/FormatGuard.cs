@@ -3,10 +3,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>
-/// Rejects proposals above the cluster's format version ("level" in messages), which all managers can read, in case a
-/// caller did not check. An older manager would stop at such an entry, which could cause a loss of quorum.
-/// </summary>
+/// <summary>Rejects proposals above the format version ("level" in messages) that all managers can read.</summary>
+/// <remarks>A safety net for callers: an older manager would stop at such an entry, risking a loss of quorum.</remarks>
 internal sealed class FormatGuard(StateStore store, IProposer proposer) : IProposer
 {
     /// <exception cref="ProposalException">also when an older manager could not read the command</exception>

@@ -11,7 +11,7 @@ internal sealed class PluginFollower(PluginHost host, StateStore store, IPropose
 
     public async Task RunAsync(CancellationToken ct)
     {
-        object? applied = null;
+        object? applied = null; // the plugin table that the host last received
         try
         {
             await foreach (var _ in store.WatchAsync(0, ct))

@@ -14,6 +14,5 @@ public enum Severity
 /// <summary>The result of one diagnostic check.</summary>
 /// <param name="Check">the one-word name of the check</param>
 /// <param name="Summary">the observed state</param>
-/// <param name="Detail">the consequence; empty when all is well</param>
-/// <param name="Fix">what to do; empty when all is well</param>
+/// <param name="Detail">the consequence; empty when all is well, like <paramref name="Fix"/></param>
 public sealed record Finding(Severity Severity, string Check, string Summary, string Detail = "", string Fix = "");

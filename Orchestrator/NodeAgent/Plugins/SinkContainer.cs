@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>How far a log sink (a plugin) has got in a container's log. Outlives the task, to report gaps.</summary>
+/// <summary>A log sink plugin's cursor in one container's log. Outlives the task, to report gaps.</summary>
 [MessagePackObject]
 public sealed record SinkContainer
 {
@@ -32,7 +32,7 @@ public sealed record SinkContainer
     [Key(9)] public bool IsComplete { get; init; }
 
     /// <summary>The containers of a task that have started.</summary>
-    /// <returns>each with an opaque change token, which differs whenever a log that had ended may have grown</returns>
+    /// <returns>each with <c>Phase</c>, an opaque token that changes whenever an ended log may have grown</returns>
     internal static IEnumerable<(SinkContainer Container, string Phase)> Of(TaskRecord task)
     {
         var state = task.Status.State;
@@ -60,10 +60,8 @@ public sealed record SinkContainer
     };
 }
 
-/// <summary>
-/// Identifies a line, because the runtimes have no offsets. Times repeat within a stream, and are not ordered across
-/// the two streams.
-/// </summary>
+/// <summary>Identifies a line, because the runtimes have no offsets.</summary>
+/// <remarks>Times repeat within a stream, and are not ordered across stdout and stderr.</remarks>
 [MessagePackObject]
 public sealed record SinkPosition
 {
@@ -75,7 +73,6 @@ public sealed record SinkPosition
     [Key(2)] public int Number { get; init; }
 }
 
-/// <summary>The contents of a sink's progress file.</summary>
 [MessagePackObject]
 public sealed record SinkProgressFile
 {

@@ -2,7 +2,6 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>A runtime whose tasks run from images.</summary>
 public interface IImageRuntime
 {
     /// <summary>Null if the runtime does not manage its images.</summary>

@@ -7,10 +7,8 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Sessions;
 
-/// <summary>
-/// Learns of a leader change from another manager. Without this, a crashed leader is noticed only by ping timeout,
-/// long after the election. A slow leader keeps the session: only a higher term counts as a change.
-/// </summary>
+/// <summary>Learns of a new leader from another manager, long before a ping to a crashed leader times out.</summary>
+/// <remarks>A slow leader keeps the session: only a higher term counts as a change.</remarks>
 internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster roster, ClusterConnector connector)
 {
     private const int MaxResponseBytes = 4 * 1024;
@@ -20,7 +18,6 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Sessions.LeaderWatch");
 
-    /// <summary>Completes when a different manager has become leader.</summary>
     /// <param name="manager">the session's manager, as <c>ip:port</c></param>
     /// <param name="term">that manager's term</param>
     /// <returns><c>ip:port</c> of the new leader</returns>

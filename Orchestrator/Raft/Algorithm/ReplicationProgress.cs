@@ -27,7 +27,6 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     /// <summary>The highest index that is durable on the peer and matches the leader's log. Never decreases.</summary>
     public ulong Match { get; private set; }
 
-    /// <summary>First index to send.</summary>
     public ulong Next { get; private set; } = next;
 
     public bool ProbeSent { get; private set; }
@@ -35,7 +34,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     /// <summary>Ticks since the peer's last reply.</summary>
     public int SilentTicks { get; set; }
 
-    /// <summary>The latest read round that the peer acknowledged.</summary>
+    /// <summary>The latest heartbeat round that the peer acknowledged, which confirms reads (ReadIndex).</summary>
     public ulong AckedRound { get; private set; }
 
     public bool IsHeartbeatDue { get; set; }

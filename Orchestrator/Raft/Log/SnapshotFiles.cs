@@ -4,8 +4,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The snapshots in the log's directory: the newest two are kept.</summary>
-/// <remarks>Thread-safe; a call waits while another writes.</remarks>
+/// <summary>The newest two snapshots, in the log's directory. Thread-safe: a call waits while another writes.</summary>
 public sealed partial class SnapshotFiles(LogEnv env)
 {
     private const int Kept = 2;
@@ -77,8 +76,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
                 SnapshotFile.Write(env, index, Content(snapshot));
     }
 
-    /// <summary>Returns when the snapshot is durable and all but the last two are deleted.</summary>
-    /// <remarks>A snapshot that is older than the newest is not written.</remarks>
+    /// <summary>Writes durably, unless a newer snapshot exists, then deletes all but the last two.</summary>
     internal void Write(LogPosition position, StreamedContent content)
     {
         lock (_lock)

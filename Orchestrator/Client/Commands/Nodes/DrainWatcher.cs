@@ -14,7 +14,8 @@ internal static class DrainWatcher
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Exceeds the default drain deadline, which spares only tasks with a volume and a budget.</summary>
+    /// <summary>Longer than the default drain deadline, so that only tasks that outlast it count as blocked.</summary>
+    /// <remarks>The deadline spares only tasks that have both a volume and a budget.</remarks>
     private static readonly TimeSpan BlockedTimeout = TimeSpan.FromSeconds(70);
 
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
@@ -26,10 +27,7 @@ internal static class DrainWatcher
         await poller.UntilAsync(async () =>
         {
             views ??= await NamespaceView.AllAsync(run, ct);
-            var current = await NameSearch.NodeAsync(run, node, ct);
-            if (current.Spec.Availability != NodeDrain.Availability)
-                throw new CliException(ExitCode.Failed, "the drain was cancelled: the availability of node "
-                    + $"{NameSearch.NameOf(current)} is now {current.Spec.Availability}");
+            var current = await RequireDrainingAsync(run, node, ct);
             var tasks = await RemainingAsync(views, current, ct);
             views = [.. tasks.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
             var progress = tasks.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(tasks, ct);
@@ -41,15 +39,26 @@ internal static class DrainWatcher
             count = tasks.Count;
             var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
             if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedTimeout)
-                throw new CliException(
-                    ExitCode.Failed, $"the drain is not complete: {blocked}", null,
-                    "The drain continues when the budget allows it.\n"
-                    + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
-                    + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
+                throw BlockedError(run, blocked);
             return tasks.Count == 0;
         }, ct);
         return ExitCode.Ok;
     }
+
+    private static async Task<NodeDto> RequireDrainingAsync(Invocation run, string node, CancellationToken ct)
+    {
+        var current = await NameSearch.NodeAsync(run, node, ct);
+        if (current.Spec.Availability != NodeDrain.Availability)
+            throw new CliException(ExitCode.Failed, "the drain was cancelled: the availability of node "
+                + $"{NameSearch.NameOf(current)} is now {current.Spec.Availability}");
+        return current;
+    }
+
+    private static CliException BlockedError(Invocation run, string? blocked) => new(
+        ExitCode.Failed, $"the drain is not complete: {blocked}", null,
+        "The drain continues when the budget allows it.\n"
+        + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
+        + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
 
     /// <summary>A denial in any namespace is an error, because tasks may remain there.</summary>
     public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
@@ -97,7 +106,7 @@ internal static class DrainWatcher
             return $"keeps running: {reason}";
         if (task.Task.JobIteration is not null)
             return "can run to completion until the deadline";
-        if (task.Task.Slot is not > 0)
+        if (task.Task.Slot is not > 0) // a task of a global service
             return "keeps running until the node's other tasks have stopped";
         var successor = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
             && !TerminalStates.Contains(row.Task.DesiredState ?? ""));

@@ -119,6 +119,7 @@ internal static class StackRollback
     private static async Task<List<StackChangeDto>> FindDeferredAsync(
         Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
     {
+        // Only the removals at the end of the plan can be deferred without reordering it.
         var removals = plan.Changes.Reverse().TakeWhile(change => change.Action == StackChangeDto.Remove)
             .Where(change => change.Kind == StackChangeDto.Service).Reverse().ToList();
         // The plan has no specs, so a service that is created again may need a removed one's DNS name or data.

@@ -23,6 +23,7 @@ internal sealed class NodePorts
                 ports.Add(service);
     }
 
+    /// <summary>Rejects annotations that restrict clients, because ignoring them would expose the port.</summary>
     private static void CheckAnnotations(Field annotations)
     {
         foreach (var (key, annotation) in annotations.Entries)
@@ -58,6 +59,7 @@ internal sealed class NodePorts
         var nodePort = port.Field["nodePort"];
         if (service.Backends is not [var backend] || port.Target is not { } target)
             return;
+        // A nodePort that is taken is an error. A LoadBalancer's port that is taken only causes a warning.
         var isPublished = nodePort.Number > 0 && TryPublish(PortNumbers.Of(nodePort), nodePort.Error, "");
         if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
             isPublished |= TryPublish(port.Port, port.Field.Warn, ", so another one is published: see service ls");
@@ -65,7 +67,7 @@ internal sealed class NodePorts
             entries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
         if (!isPublished && !backend.Ports.Contains(Config(0)))
             backend.Ports.Add(Config(0));
-        if (service.Name.Spec.BySource)
+        if (service.Name.Spec.BySource) // session affinity by client IP
             backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
 
         bool TryPublish(uint number, Action<string> report, string consequence)

@@ -15,10 +15,14 @@ internal static class WorkloadModes
             ApplyJob(workload);
         else
             ApplyService(workload, set);
-        if (workload.SharedClaims.FirstOrDefault() is not { } claim)
-            return;
+        if (workload.SharedClaims.FirstOrDefault() is { } claim)
+            ApplySharedClaim(workload, set, claim);
+    }
+
+    /// <summary>A PersistentVolumeClaim is a local volume: each node would get a copy with different data.</summary>
+    private static void ApplySharedClaim(Workload workload, ObjectSet set, string claim)
+    {
         var isShared = workload.Replicas > 1 || PodAutoscalers.Of(workload, set)?["maxReplicas"].Number > 1;
-        // A PersistentVolumeClaim is a local volume: on several nodes, each would get a copy with different data.
         if (workload.Source.Kind == "DaemonSet")
             workload.Pod["volumes"].Error($"the claim {claim} is on one node, so a DaemonSet cannot mount it: use "
                 + "hostPath or nfs");
@@ -34,15 +38,10 @@ internal static class WorkloadModes
         var (kind, spec) = (workload.Source.Kind, workload.Spec);
         if (workload.Pod["restartPolicy"].Text is not (null or "Always"))
             workload.Pod["restartPolicy"].Error($"a {kind} needs Always: use a Job for pods that end");
-        if (kind != "Pod")
-        {
-            var selector = kind == "ReplicationController"
-                ? LabelSelector.OfMap(spec["selector"])
-                : LabelSelector.Of(spec["selector"]);
-            if (!selector.Matches(workload.PodLabels))
-                spec["selector"].Error("does not match spec.template.metadata.labels");
-        }
+        if (kind != "Pod" && !SelectorOf(workload).Matches(workload.PodLabels))
+            spec["selector"].Error("does not match spec.template.metadata.labels");
         var replicas = kind == "Pod" ? 1 : spec["replicas"].Number;
+        // As in Kubernetes, an autoscaler's minimum does not apply to a workload that is scaled to 0.
         workload.MinReplicas = replicas == 0 ? null : PodAutoscalers.Of(workload, set)?["minReplicas"].Number;
         workload.Replicas = replicas == 0 ? 0 : Math.Max(replicas ?? 1, workload.MinReplicas ?? 1);
         workload.Service.Mode = kind == "DaemonSet"
@@ -55,6 +54,10 @@ internal static class WorkloadModes
         workload.Service.UpdateConfig = UpdateConfigOf(workload);
         workload.Service.RollbackConfig = workload.Service.UpdateConfig with { };
     }
+
+    private static LabelSelector SelectorOf(Workload workload) => workload.Source.Kind == "ReplicationController"
+        ? LabelSelector.OfMap(workload.Spec["selector"])
+        : LabelSelector.Of(workload.Spec["selector"]);
 
     private static void ApplyStatefulSet(Workload workload)
     {
@@ -82,11 +85,12 @@ internal static class WorkloadModes
             Delay = (workload.Spec["minReadySeconds"].Number ?? 0) * Quantity.Nano,
         };
         if (strategy["type"].Text == "Recreate")
-            return update with { Parallelism = 0 };
+            return update with { Parallelism = 0 }; // all tasks at once
         if (strategy["type"].Text == "OnDelete" && isDeployment)
             strategy["type"].Error("OnDelete is only for a StatefulSet or DaemonSet: use RollingUpdate or Recreate");
         else if (strategy["type"].Text == "OnDelete")
             workload.Options.Set(RolloutLabels.OnDelete, "true", strategy);
+        // Swarm has only an order and a parallelism: maxSurge maps to start-first, and maxUnavailable to stop-first.
         var (rolling, replicas) = (strategy["rollingUpdate"], workload.Replicas);
         var surge = Quantity.IntOrPercent(rolling["maxSurge"], replicas, roundsUp: true, isDeployment ? "25%" : "0");
         var unavailable = Quantity.IntOrPercent(rolling["maxUnavailable"], replicas, false, isDeployment ? "25%" : "1");
@@ -106,8 +110,8 @@ internal static class WorkloadModes
         var isPod = workload.Source.Kind == "Pod";
         workload.Service.TaskTemplate!.RestartPolicy =
             new RestartPolicyDto { Condition = isPod && restart.Text == "Never" ? "none" : "on-failure" };
-        if (restart.Text == "OnFailure" && workload.Pod["volumes"].Items.Any(
-            volume => volume["emptyDir"].Exists || volume["ephemeral"].Exists))
+        var volumes = restart.Text == "OnFailure" ? workload.Pod["volumes"].Items : [];
+        if (volumes.Any(volume => volume["emptyDir"].Exists || volume["ephemeral"].Exists))
             options.Set(WorkloadLabels.RestartsOnFailure, "true", restart);
         var parallelism = spec["parallelism"].Number ?? 1;
         var completions = spec["completions"].Number ?? parallelism;
@@ -118,9 +122,13 @@ internal static class WorkloadModes
         {
             ReplicatedJob = new() { MaxConcurrent = (ulong)parallelism, TotalCompletions = (ulong)completions },
         };
-        if (isPod)
-            return;
-        var limit = spec["backoffLimit"];
+        if (!isPod)
+            ApplyJobOptions(workload);
+    }
+
+    private static void ApplyJobOptions(Workload workload)
+    {
+        var (spec, options, limit) = (workload.Spec, workload.Options, workload.Spec["backoffLimit"]);
         options.Set(ServiceOptions.BackoffLimit,
             (limit.Number ?? DefaultBackoffLimit).ToString(CultureInfo.InvariantCulture), limit);
         options.SetSeconds(ServiceOptions.TimeToLive, spec["ttlSecondsAfterFinished"]);

@@ -8,7 +8,6 @@ public static class NoEncryption
     public const string Remedy = "on those nodes, install this version of swarmnet and the wireguard-tools package, "
         + "load the kernel module (modprobe wireguard) and restart swarmnet; or remove those nodes from the cluster";
 
-    /// <summary>Limits the node names in a message; further nodes are only counted.</summary>
     private const int MaxNamed = 3;
 
     public static ImmutableArray<Node> Of(StateSnapshot state) =>

@@ -36,6 +36,12 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
                 + $"reset --node {rejoined} {volume.Arguments}", WakeEvents.All);
         if (candidate is null)
             return new($"{volume}, which was removed from the cluster: {volume.RelocationAdvice}", WakeEvents.All);
+        return RefusalByFilter(volume, group, candidate);
+    }
+
+    /// <summary>The node has all volumes, so a scheduler filter must have rejected it.</summary>
+    private static RefusalReason RefusalByFilter(VolumeLocation volume, GroupNodes group, Candidate candidate)
+    {
         var filter = NodeFilters.All.FirstFailing(group, candidate)!;
         var detail = filter.Detail(group, candidate);
         var why = candidate.Node switch
@@ -66,7 +72,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     }
 }
 
-/// <summary>The nodes that have a task's volume, or its bind mount paths.</summary>
+/// <summary>The nodes that have a task's volume or bind mount paths. Its text begins each refusal message.</summary>
 internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, string Hostname)> Nodes)
 {
     private const int MaxNamed = 5;
@@ -74,7 +80,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     /// <summary>Several nodes have a copy that the cluster never used, so it is unknown which has the data.</summary>
     public bool IsAmbiguous { get; init; }
 
-    /// <summary>Describes the backup, restore or move (<see cref="VolumeHold"/>) that the task waits for.</summary>
+    /// <summary>Describes the backup, restore or move that has locked the volume; null if there is none.</summary>
     public string? Hold { get; init; }
 
     /// <summary>None of the volume's nodes responds.</summary>
@@ -89,7 +95,6 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public bool AllowsNoNode => IsAmbiguous || Hold is not null;
 
-    /// <summary>The command-line arguments that identify the volume, for suggested commands.</summary>
     public string Arguments => EngineNames.Arguments(Name);
 
     public RefusalDetail Detail => new(Hold ?? ToString(), Hold is not null ? "the task starts afterwards"

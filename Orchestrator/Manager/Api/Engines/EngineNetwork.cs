@@ -19,10 +19,8 @@ internal sealed record EngineNetwork(string Id, string Name, string ClusterId)
         text.Length >= PredefinedNetworks.ShortId && id.StartsWith(text, StringComparison.Ordinal);
 }
 
-/// <summary>
-/// Each engine assigns its own id to a cluster network. Clients see only the cluster's id, so that they can
-/// compare the networks of containers, tasks and services.
-/// </summary>
+/// <summary>Maps each engine's own id of a cluster network to the cluster's id, which is all clients see.</summary>
+/// <remarks>Clients can then compare the networks of containers, tasks and services.</remarks>
 internal static class NetworkIds
 {
     /// <summary>For the first network, the node's router and driver have to start.</summary>

@@ -6,10 +6,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>
-/// The engine's JSON as a tree, so that fields of any API version pass through unchanged. A missing field, or one of
-/// another type, reads as empty: the engine validates it.
-/// </summary>
+/// <summary>The engine's JSON as a tree, so that fields of any API version pass through unchanged.</summary>
+/// <remarks>A missing field, or one of another type, reads as empty: the engine validates it.</remarks>
 internal static class JsonTree
 {
     public static Task<JsonObject> ReadAsync(HttpContext http) =>

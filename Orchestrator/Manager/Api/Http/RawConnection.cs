@@ -21,10 +21,8 @@ internal enum ApiSocketKind
     ReadOnlyTask,
 }
 
-/// <summary>
-/// An API connection below the HTTP layer. Docker's clients need two things that Kestrel lacks: upgrading a request
-/// that has a body, and half-close, which Kestrel treats as an abort.
-/// </summary>
+/// <summary>An API connection below the HTTP layer, which adds two things that Docker's clients need.</summary>
+/// <remarks>Kestrel cannot upgrade a request that has a body, and treats a half-close as an abort.</remarks>
 internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind) : ConnectionContext
 {
     private const int DontWait = 0x40;
@@ -74,10 +72,8 @@ internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind)
             }
         };
 
-    /// <summary>
-    /// Takes the connection from Kestrel, after the request body was read. The caller writes the response headers
-    /// itself and ends with <see cref="HttpContext.Abort"/>, which then still delivers all written data.
-    /// </summary>
+    /// <summary>Takes the connection from Kestrel once the request body is read. The caller writes headers.</summary>
+    /// <remarks>End with <see cref="HttpContext.Abort"/>, which then still delivers all written data.</remarks>
     public IDuplexPipe Hijack(HttpContext http)
     {
         http.Features.Get<AuditTarget>()?.Hijacked();
@@ -94,6 +90,7 @@ internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind)
             inner.Abort(abortReason);
     }
 
+    /// <summary>Signals <paramref name="closed"/> once the peer has closed fully, not on a half-close.</summary>
     private async Task WatchAsync(CancellationTokenSource closed, TimeProvider time, CancellationToken ended)
     {
         using (var either = CancellationTokenSource.CreateLinkedTokenSource(inner.ConnectionClosed, ended))

@@ -6,10 +6,8 @@ using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>
-/// Reads the logs of services. When following, tasks that start later are read from their first line, and the stream
-/// ends once the services are removed and their tasks' logs are complete.
-/// </summary>
+/// <summary>Reads the logs of services. When following, later tasks are read from their first line.</summary>
+/// <remarks>Following ends once the services are removed and their tasks' logs are complete.</remarks>
 internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceId> services, LogOptions options)
 {
     private const int BufferedLines = 256;

@@ -98,6 +98,7 @@ internal sealed class StackEndpoints(ApiContext context)
         };
         if (!request.OtherNamespaces.All(Namespaces.IsValid))
             throw ApiException.Bad($"others: a namespace's name has {Namespaces.Rule}");
+        // The stack's present state is recorded first, before the client changes it.
         if (begins && manager.State.Format >= Formats.Version05)
             await manager.CommitAsync(
                 state => new StackRevisions(state, stack).Open is null
@@ -107,7 +108,7 @@ internal sealed class StackEndpoints(ApiContext context)
         await manager.CommitAsync(state =>
         {
             if (begins && request.RollbackTo is not null)
-                Find(state, stack, request.RollbackTo);
+                Find(state, stack, request.RollbackTo); // throws if the revision does not exist
             var history = new StackRevisions(state, stack);
             return begins ? history.Begin(request) : history.Finish(request);
         }, http.RequestAborted);

@@ -13,13 +13,12 @@ internal static class TwoWriterWarnings
             yield break;
         var subject = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
-        if (DatabaseImages.IsDatabase(spec.Template.Container) && mount.Type == MountType.Volume
-            && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BoundPath(mount.Volume?.Driver) is null
-            && !ExclusiveServices.IsOnePerSlot(spec))
+        var isDatabase = DatabaseImages.IsDatabase(spec.Template.Container);
+        if (isDatabase && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec))
             yield return $"{subject}if its node is cut off, a second database server starts on the shared {data} while "
                 + $"the first one still runs: add --exclusive (label {ServiceOptions.Exclusive.Label})";
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })
-            if (policy?.Order == UpdateOrder.StartFirst && DatabaseImages.IsDatabase(spec.Template.Container))
+            if (policy?.Order == UpdateOrder.StartFirst && isDatabase)
                 yield return $"{subject}the {name} order start-first would let two database servers write to {data}, "
                     + "so the old task stops first";
             else if (policy?.Order == UpdateOrder.StartFirst)
@@ -28,6 +27,10 @@ internal static class TwoWriterWarnings
                     + "in Compose, strategy Recreate in Kubernetes), or mount it read-only";
     }
 
+    private static bool IsRemoteVolume(Mount mount) => mount.Type == MountType.Volume
+        && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BoundPath(mount.Volume?.Driver) is null;
+
+    /// <summary>A source whose template has the task's ID or name is different for the replacement.</summary>
     private static bool IsSharedData(Mount mount) => MountSources.MayHoldData(mount.Source)
         && !mount.Source.Contains(".Task.ID", StringComparison.Ordinal)
         && !mount.Source.Contains(".Task.Name", StringComparison.Ordinal);

@@ -6,7 +6,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>
-/// Fetches a challenge as the CA would. A deployer controls the name's DNS records, so the check connects only to
+/// Fetches an HTTP-01 challenge as the CA would. A deployer controls the name's DNS, so the check connects only to
 /// nodes and public addresses, follows no redirect, and reports neither responses nor private addresses.
 /// </summary>
 /// <param name="resolve">may throw a <see cref="SocketException"/></param>
@@ -47,10 +47,11 @@ internal sealed class ChallengeCheck(
                 ? $"the leader finds no DNS record for {host}: add an A or AAAA record with a node's address"
                 : $"{host} resolves to neither a public address nor a node's address";
         var results = await Task.WhenAll(allowed.Select(address => FetchAsync(host, thumbprint, address, ct)));
-        if (results.Contains(true) && !results.Contains(false))
+        var (anyPassed, anyFailed) = (results.Contains(true), results.Contains(false)); // null: could not be checked
+        if (anyPassed && !anyFailed)
             return null;
         var wrong = allowed.Where((_, i) => results[i] == false).DefaultIfEmpty(allowed[0]).ToArray();
-        return results.Contains(true) && wrong.All(IsV6)
+        return anyPassed && wrong.All(IsV6)
             ? $"the AAAA record of {host} ({wrong[0]}) does not lead to the gateway, and CAs try IPv6 first: correct "
                 + "or remove the record"
             : $"port 80 of {host} ({wrong[0]}) does not lead to the gateway: check the DNS record and the firewall";

@@ -27,7 +27,7 @@ internal sealed class ProxyApplication(
 
     public async Task ProcessRequestAsync(Exchange context)
     {
-        context.Connection.EndPending();
+        context.Connection.EndPending(); // it has sent a request, so it is no longer evicted to admit new connections
         if (state.IsDraining)
             context.CloseAfterResponse();
         var table = state.Table;

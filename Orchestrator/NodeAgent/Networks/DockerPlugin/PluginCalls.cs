@@ -135,25 +135,10 @@ internal sealed class PluginCalls(
         if (attachment.HasDefaultRoute && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
             await resolvers.JoinAsync(endpoint, sandbox, attachment, origin.Client, ct);
 
-        List<JsonNode> routes =
-        [
-            Route($"{attachment.Gateway}/32", ConnectedRoute),
-            .. attachment.ExtraSubnets.Prepend(attachment.Subnet)
-                .Select(subnet => Route($"{subnet}", NextHopRoute, $"{attachment.Gateway}")),
-        ];
-        if (attachment.Gateway6 is not null)
-        {
-            routes.Add(Route($"{attachment.Gateway6}/128", ConnectedRoute));
-            routes.Add(Route($"{attachment.Subnet6}", NextHopRoute, $"{attachment.Gateway6}"));
-        }
-
         var response = new JsonObject
         {
-            ["InterfaceName"] = new JsonObject
-            {
-                ["SrcName"] = VethPair.InnerName(endpoint), ["DstPrefix"] = "eth",
-            },
-            ["StaticRoutes"] = new JsonArray([.. routes]),
+            ["InterfaceName"] = new JsonObject { ["SrcName"] = VethPair.InnerName(endpoint), ["DstPrefix"] = "eth" },
+            ["StaticRoutes"] = StaticRoutes(attachment),
         };
 
         // The engine publishes ports through the network with the default route only. Without a gateway from us it
@@ -169,6 +154,19 @@ internal sealed class PluginCalls(
                 response["GatewayIPv6"] = attachment.Gateway6.ToString();
         }
         return response;
+    }
+
+    private static JsonArray StaticRoutes(Attachment attachment)
+    {
+        List<JsonNode> routes = [Route($"{attachment.Gateway}/32", ConnectedRoute)];
+        foreach (var subnet in attachment.ExtraSubnets.Prepend(attachment.Subnet))
+            routes.Add(Route($"{subnet}", NextHopRoute, $"{attachment.Gateway}"));
+        if (attachment.Gateway6 is not null)
+        {
+            routes.Add(Route($"{attachment.Gateway6}/128", ConnectedRoute));
+            routes.Add(Route($"{attachment.Subnet6}", NextHopRoute, $"{attachment.Gateway6}"));
+        }
+        return new JsonArray([.. routes]);
     }
 
     private static JsonObject Route(string destination, int kind, string? hop = null)

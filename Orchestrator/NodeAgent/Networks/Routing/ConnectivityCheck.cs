@@ -4,10 +4,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Diagnoses the overlay path to each other node: pings it, finds the largest packet that passes, and for a node that
-/// does not respond, checks whether its packets at least arrive at this host.
-/// </summary>
+/// <summary>Diagnoses the overlay path to each other node: pings it, and finds the path MTU.</summary>
+/// <remarks>For a node that does not respond, checks whether its packets at least arrive at this host.</remarks>
 /// <param name="router">the path of the router: the network namespace that carries a node's overlay traffic</param>
 internal sealed class ConnectivityCheck(
     NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time)

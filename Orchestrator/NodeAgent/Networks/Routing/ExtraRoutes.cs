@@ -3,11 +3,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Gives running tasks and containers routes to the subnets that their networks gained after they joined. Without
-/// these, a task on several networks would follow its default route into the wrong network.
-/// </summary>
-/// <param name="router">path of the router's network namespace</param>
+/// <summary>Gives running tasks and containers routes to subnets that their networks gained afterwards.</summary>
+/// <remarks>Otherwise a task on several networks would follow its default route into the wrong network.</remarks>
+/// <param name="router">the path of the network namespace that has the other end of each task's veth pair</param>
 internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
 {
     /// <summary>The number of extra subnets that were added, by the index of the router's interface.</summary>
@@ -27,23 +25,23 @@ internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
         var peers = new Lazy<Dictionary<int, string>>(() => PeerNamespaces.Of(router));
         foreach (var link in links.RootElement.EnumerateArray())
         {
+            // A link's alias stores the task's attachment: its network, and the subnets that it got when it joined.
             if (!link.TryGetProperty("ifalias", out var alias) || Attachment.Parse(alias.GetString()!) is not { } joined
                 || !grown.TryGetValue(joined.Network, out var subnets) || joined.ExtraSubnets.Length >= subnets.Length)
                 continue;
             var index = link.GetProperty("ifindex").GetInt32();
-            if (_added.GetValueOrDefault(index) == subnets.Length
-                || (link.TryGetProperty("link_netnsid", out var id)
-                    && peers.Value.TryGetValue(id.GetInt32(), out var netns)
-                    && await TryAddAsync(netns, joined, subnets, ct)))
+            var isUpToDate = _added.GetValueOrDefault(index) == subnets.Length;
+            if (isUpToDate || (TaskNamespaceOf(link) is { } netns && await TryAddAsync(netns, joined, subnets, ct)))
                 added[index] = subnets.Length;
         }
         _added = added;
+
+        string? TaskNamespaceOf(JsonElement veth) =>
+            veth.TryGetProperty("link_netnsid", out var id) ? peers.Value.GetValueOrDefault(id.GetInt32()) : null;
     }
 
-    /// <summary>
-    /// <c>src</c> makes the command fail in any namespace but the task's: a new interface is on the host at first. The
-    /// metric keeps these routes from colliding with those that the engine adds.
-    /// </summary>
+    /// <summary><c>src</c> fails in any namespace but the task's: a new interface is on the host at first.</summary>
+    /// <remarks>The metric keeps these routes from colliding with those that the engine adds.</remarks>
     private async Task<bool> TryAddAsync(
         string netns, Attachment joined, ImmutableArray<string> subnets, CancellationToken ct)
     {

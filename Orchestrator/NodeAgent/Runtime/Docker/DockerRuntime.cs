@@ -59,10 +59,8 @@ public sealed class DockerRuntime(
 
     public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
 
-    /// <summary>
-    /// A DNS lookup for an unreachable registry blocks the engine's info call, but not its other calls. So if the
-    /// engine still responds to a ping, the previous description is returned.
-    /// </summary>
+    /// <summary>Returns the previous description if the engine's info call hangs but a ping succeeds.</summary>
+    /// <remarks>A DNS lookup for an unreachable registry blocks the info call, but no other call.</remarks>
     public async Task<NodeDescription> DescribeAsync(CancellationToken ct)
     {
         if (_description is not { } known)
@@ -160,10 +158,8 @@ public sealed class DockerRuntime(
     public async Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
         await FindAsync(containerId, ct) is { } found ? ObservationReader.Read(found, cluster) : null;
 
-    /// <remarks>
-    /// One list call, which the engine serves from memory even if a container is stuck. Stopped containers are then
-    /// inspected for their exit code. Running ones lack their PID and times: inspect them to get those.
-    /// </remarks>
+    /// <summary>One list call, which the engine serves from memory even if a container is stuck.</summary>
+    /// <remarks>Only stopped containers are inspected, for their exit code. Running ones lack PID and times.</remarks>
     public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)
     {
         var containers = await client.ListContainersAsync(cluster, ct);
@@ -178,7 +174,7 @@ public sealed class DockerRuntime(
                 if (listed[i].State != ContainerState.Running)
                     listed[i] = await InspectAsync(listed[i].ContainerId, token) ?? listed[i] with { ContainerId = "" };
             });
-        return [.. listed.Where(container => container.ContainerId.Length > 0)];
+        return [.. listed.Where(container => container.ContainerId.Length > 0)]; // an empty ID: removed meanwhile
     }
 
     public async Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct)

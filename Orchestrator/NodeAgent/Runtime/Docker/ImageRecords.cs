@@ -27,10 +27,8 @@ internal sealed record ImageRecord(
         [.. (Blobs ?? []).Zip(layers).TakeWhile(pair => pair.First.Layer == pair.Second).Select(pair => pair.First)];
 }
 
-/// <summary>
-/// Records which images swarmnet may remove. Images cannot be labelled without changing them, so the record is a file.
-/// Losing it is safe: the images then count as the host's own.
-/// </summary>
+/// <summary>A file that lists the images that swarmnet may remove, since a label would change an image.</summary>
+/// <remarks>Losing it is safe: the images then count as the host's own.</remarks>
 internal sealed partial class ImageRecords(string path, ILogger log)
 {
     private readonly Lock _lock = new();

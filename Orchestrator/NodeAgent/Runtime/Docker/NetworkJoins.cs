@@ -5,16 +5,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Connects a container to further networks after creation: engines before API 1.44 accept only one at creation.
-/// A label records them too, so that a daemon crash in between cannot start a container with a network missing.
-/// </summary>
+/// <summary>Connects a created container to further networks: before API 1.44, creation accepts only one.</summary>
+/// <remarks>A label lists them, so that a container never starts with one missing after a daemon crash.</remarks>
 internal sealed class NetworkJoins(EngineClient client)
 {
     /// <summary>Idempotent.</summary>
     /// <param name="joins">keyed by the engine's network name</param>
-    public async Task JoinAsync(
-        string containerId, Dictionary<string, EndpointSettings> joins, CancellationToken ct)
+    public async Task JoinAsync(string containerId, Dictionary<string, EndpointSettings> joins, CancellationToken ct)
     {
         foreach (var (network, endpoint) in joins)
         {

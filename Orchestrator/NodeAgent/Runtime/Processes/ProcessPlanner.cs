@@ -2,13 +2,10 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Translates a container spec into a process plan. The image is the name of a program on this host;
-/// <c>swarmnet</c> means this binary.
-/// </summary>
+/// <summary>Plans a host process from a container spec. The image names a program on this host.</summary>
 internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost cgroups, HostAccounts accounts)
 {
-    private const string SelfImage = "swarmnet";
+    private const string SelfImage = "swarmnet"; // means this binary
     private const long MinMemory = 6 << 20;
 
     /// <exception cref="RuntimeException">Rejected: this host cannot run the task as specified</exception>
@@ -137,8 +134,9 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private static string Directory(ContainerSpec spec, SandboxPlan sandbox)
     {
         var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
-        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || sandbox.Mounts.Any(mount =>
-            MountPlan.IsWithin(directory, mount.Target) || MountPlan.IsWithin(mount.Target, directory))))
+        bool IsProvidedByMount() => sandbox.Mounts.Any(mount =>
+            MountPlan.IsWithin(directory, mount.Target) || MountPlan.IsWithin(mount.Target, directory));
+        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || IsProvidedByMount()))
             Unsupported.Reject($"there is no directory {directory} on this host (an absolute path is needed)");
         return directory;
     }

@@ -7,10 +7,7 @@ public sealed record ProcessRuntimeOptions(string DataDir, ClusterId ClusterId, 
     /// <summary>How often all tasks are inspected, in case an inotify event was lost.</summary>
     public TimeSpan SweepPeriod { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Attaches a task to its networks. Arguments: the task, the ID of a process or thread in its network namespace,
-    /// and the network attachments.
-    /// </summary>
+    /// <summary>Arguments: the task, a process or thread ID in its network namespace, and its attachments.</summary>
     public Func<TaskId, int, ImmutableArray<string>, CancellationToken, Task> JoinNetworks { get; init; } =
         (_, _, _, _) => throw new RuntimeException(RuntimeFailure.Rejected,
             "this node cannot attach tasks to networks");

@@ -85,12 +85,14 @@ internal sealed class CutoverPlan
             pending.SelectMany(move => move.DataHosts)).Distinct();
     }
 
-    private void AddJob(OldService job) => Findings.Add(
-        _state.Old.TasksOf(job).Any(task => task is { DesiredState: "complete" or "running" or "ready" }
-            && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected" or "orphaned"))
-            ? ImportFinding.Blocker($"service {job.Name}", "the job is running: wait until it has finished")
-            : ImportFinding.Warning(ImportRisks.Job, $"service {job.Name}", "the job has finished and is not "
-                + "imported, because creating it would run it again; stack deploy creates it"));
+    /// <summary>Jobs are never imported, and one that is running blocks the cutover.</summary>
+    private void AddJob(OldService job) => Findings.Add(_state.Old.TasksOf(job).Any(IsUnfinished)
+        ? ImportFinding.Blocker($"service {job.Name}", "the job is running: wait until it has finished")
+        : ImportFinding.Warning(ImportRisks.Job, $"service {job.Name}", "the job has finished and is not "
+            + "imported, because creating it would run it again; stack deploy creates it"));
+
+    private static bool IsUnfinished(TaskDto task) => task is { DesiredState: "complete" or "running" or "ready" }
+        && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected" or "orphaned");
 
     private void AddService(OldService service, DataPlanner data)
     {
@@ -105,12 +107,13 @@ internal sealed class CutoverPlan
         {
             Running = _state.Old.RunningOf(service).Count,
         };
-        if (!record.HasLeftSwarm)
+        if (!record.HasLeftSwarm) // a service that is still in Swarm starts over at the first phase
             record = record with { Phase = CutoverPhase.Stopping, SlotNodes = data.SlotNodesOf(service), Removed = [] };
         Services.Add(new(
             service, new SpecTranslation(_state, service, Findings).Translate(data), record, data.HostsOf(service)));
     }
 
+    /// <summary>Explains why the units move together, and objects to links with units that stay in Swarm.</summary>
     private void AddLinks(ImmutableArray<UnitLink> links)
     {
         foreach (var reason in links.Where(link => Units.Contains(link.First) && Units.Contains(link.Second))
@@ -132,6 +135,7 @@ internal sealed class CutoverPlan
         }
     }
 
+    /// <summary>Warns of standalone containers that are attached to the services' Swarm networks.</summary>
     private void AddAttachedContainers(List<OldService> services)
     {
         var networks = services.SelectMany(item => item.Networks).Select(item => _state.Old.Network(item.Target)?.Id);

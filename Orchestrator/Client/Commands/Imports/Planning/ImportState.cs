@@ -1,9 +1,7 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>
-/// The state of both clusters, and which of their nodes are the same host. A unit is a stack, or a service outside a
-/// stack.
-/// </summary>
+/// <summary>Docker Swarm ("old") and swarmnet ("new") during a migration, and which nodes are the same host.</summary>
+/// <remarks>A unit is a stack, or a service outside a stack. A service's <c>Record</c> is its cutover state.</remarks>
 internal sealed class ImportState(OldSwarm old, NewCluster cluster)
 {
     private readonly Dictionary<string, NodeDto> _matches = Match(old, cluster);
@@ -72,8 +70,8 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
         var matches = new Dictionary<string, NodeDto>(StringComparer.Ordinal);
         foreach (var node in old.Nodes)
         {
-            var named = byName[cluster.Engines.Containers.FirstOrDefault(item => item.NodeId == node.Id)?.Host
-                ?? node.Description.Hostname ?? ""].ToList();
+            var host = cluster.Engines.Containers.FirstOrDefault(item => item.NodeId == node.Id)?.Host;
+            var named = byName[host ?? node.Description.Hostname ?? ""].ToList();
             if ((named.Count > 1 ? named.FindAll(item => item.Status.State != "down") : named) is [var match])
                 matches[node.Id] = match;
         }

@@ -3,13 +3,10 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>
-/// Restores the parts of a spec that Docker's clients do not know, and therefore omit from every update: the pod, the
-/// address and range of a host port, and the pinning of a secret or config.
-/// </summary>
+/// <summary>Restores the fields that Docker's clients do not know, and therefore omit from every update.</summary>
+/// <remarks>The pod, and if otherwise unchanged, a host port's address and range, and a file's pinning.</remarks>
 internal static class OmittedFields
 {
-    /// <summary>Restores the omitted fields of ports and files that are otherwise unchanged.</summary>
     public static void Restore(ServiceSpecDto sent, ServiceSpec stored)
     {
         RestorePorts(sent, stored);

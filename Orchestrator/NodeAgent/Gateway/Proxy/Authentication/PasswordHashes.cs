@@ -33,6 +33,7 @@ internal static class PasswordHashes
     private static bool AreEqual(string expected, string other) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(expected), Encoding.UTF8.GetBytes(other));
 
+    /// <summary>MD5-crypt, as in <c>apr_md5_encode</c>, which dictates every step and the byte order.</summary>
     private static string ApacheMd5(byte[] password, string saltText)
     {
         var salt = Encoding.UTF8.GetBytes(saltText);

@@ -2,10 +2,8 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>
-/// Records whether HttpClient has written a request. HttpClient silently retries when a connection closes, so a request
-/// that crashed its task ends with "connection refused", just like one that was never sent and is safe to retry.
-/// </summary>
+/// <summary>Records whether HttpClient has written a request. One that was never sent is safe to retry.</summary>
+/// <remarks>HttpClient silently retries, so a request that crashed its task gets "connection refused" too.</remarks>
 internal static class SentRequests
 {
     private static readonly HttpRequestOptionsKey<string> Sent = new("sent");
