@@ -3,8 +3,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Contexts;
 
-/// <summary>Chooses a command's daemon, credential and namespace: flags, then the environment, then the current
-/// context.</summary>
+/// <summary>Chooses the daemon, credential and namespace: flags, then variables, then the current context.</summary>
 internal sealed class AddressSelection(GlobalOptions options, CliContext context)
 {
     public const string ContextVariable = "SWARMNET_CONTEXT";
@@ -59,7 +58,6 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
                 throw new FormatException("certificates apply only to a tcp:// address");
             if (address.Ssh is { } ssh)
             {
-                // The options and the host, without the remote command.
                 string[] socket = ssh.SocketPath is null ? [] : ["--host", $"unix://{ssh.SocketPath}"];
                 return address with
                 {
@@ -167,6 +165,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         _ => throw CliException.Usage($"both {TokenVariable} and {TokenFileVariable} are set", null, "Unset one."),
     };
 
+    /// <summary>The token comes from a variable, else from a renewable login, else from the context.</summary>
     private TlsTarget WithCredential(TlsTarget target, ClusterContext settings)
     {
         var name = target.Context;

@@ -34,6 +34,7 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
         if (!double.IsFinite(Total) || Total < 0 || (needsTasks && Measured == 0))
             return verdict with { Problem = Problem.Length > 0 ? Problem : NoDataReason };
         var count = needsTasks ? Measured : current;
+        // As in a HorizontalPodAutoscaler, a Value target is compared as is, and the others as averages per replica.
         var value = Total / (Target.Metric == AutoscaleMetric.QueryValue ? 1 : count);
         var ratio = value / Target.Value;
         if (IsTolerated(ratio, policy))
@@ -46,10 +47,8 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
 
     private string NoDataReason => Measured > 0 || Missing > 0 ? "no task has reported its usage" : "no task is ready";
 
-    /// <summary>
-    /// Replicas without a usable sample damp the change: they count as idle on the way up, and the missing ones as
-    /// fully used on the way down. Tasks that cannot be placed therefore never raise the count.
-    /// </summary>
+    /// <summary>Replicas without a usable sample damp the change: they count as idle on the way up, and the missing
+    /// ones as fully used on the way down. Tasks that cannot be placed therefore never raise the count.</summary>
     private int WithAbsentTasks(AutoscalePolicy policy, double ratio, int current, int unready)
     {
         var count = Measured + Missing + (ratio > 1 ? unready : 0);

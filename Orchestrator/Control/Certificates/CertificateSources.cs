@@ -23,10 +23,8 @@ public static class CertificateSources
                 + "or choose your own CA with 'swarmnet certificate settings --acme-directory URL'"
             : null);
 
-    /// <summary>
-    /// A DNS domain is a zone with DNS-01 credentials and a list of allowed namespaces. Other namespaces cannot use
-    /// HTTP-01 there either: all namespaces share an ACME account, and the CA reuses its validations.
-    /// </summary>
+    /// <summary>A DNS domain is a zone with DNS-01 credentials and allowed namespaces. Others cannot use HTTP-01 there
+    /// either: all namespaces share an ACME account, and the CA reuses its validations.</summary>
     /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why the namespace may neither order nor serve an ACME certificate for the host, or null</returns>
     public static string? DnsRefusal(AcmeSettings settings, string host, string ns)
@@ -45,7 +43,8 @@ public static class CertificateSources
         from service in state.Unscoped.Services.Values
         from host in HostsOf(service.Spec)
         where DnsRefusal(next, host, service.Namespace) is not null
-        where Of(state.Unscoped, service, host) == CertificateSource.Acme
+        let usesAcme = Of(state.Unscoped, service, host) == CertificateSource.Acme
+        where usesAcme
             ? DnsRefusal(SettingsOf(state), host, service.Namespace) is null
             : Of(state.Unscoped, next, service.Spec, host) == CertificateSource.Acme
         select (service, host);
@@ -81,6 +80,7 @@ public static class CertificateSources
                 UserCertificates.Covers(state, spec, host) ? CertificateSource.Secret : DefaultOf(settings, host),
         };
 
+    /// <summary>DNS-01 can validate wildcards and private hosts. Without it, they need another source.</summary>
     private static CertificateSource DefaultOf(AcmeSettings settings, string host)
     {
         if (IsRefusedByCa(settings, host))

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Identical pending tasks that fit on no node, and may preempt tasks of other namespaces (queues).</summary>
+/// <summary>Identical unschedulable tasks that may reclaim capacity from other queues (namespaces).</summary>
 /// <param name="Since">when the oldest waiting task of their group began to wait</param>
 internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
 {

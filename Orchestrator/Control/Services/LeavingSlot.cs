@@ -23,9 +23,7 @@ internal enum SlotPhase
     /// <summary>A successor exists. The old task stops once that one runs or, with stop-first, is prepared.</summary>
     HandsOver,
 
-    /// <summary>
-    /// A backup, restore or move has stopped the task. A successor could not be placed, and would miss its deadline.
-    /// </summary>
+    /// <summary>A backup, restore or move has stopped it. A successor would stay unplaced and time out.</summary>
     Suspended,
 
     /// <summary>The task is outdated and does not run, so it is replaced at once, whatever the parallelism.</summary>
@@ -68,8 +66,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             slots, slot => slot with { Phase = slot.FindPhase(plan, primaryLast, blocking, hasCanaryLimit) });
     }
 
-    /// <summary>The first three checks forbid a handover, so they apply even if a successor exists. The last four
-    /// decide whether one is created. A suspended task may look idle or unready, so it comes first there.</summary>
+    /// <summary>A drain, a stranded task and a waiting primary forbid a handover, even if a successor exists.</summary>
     private SlotPhase FindPhase(
         TaskPlan plan, Lazy<PrimaryLast> primaryLast, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
@@ -81,9 +78,14 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
         var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { MayStart: true };
         if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
             return SlotPhase.AwaitsStandbys;
-        if (Successor is not null)
-            return blocking.Contains(Old.Id) ? SlotPhase.BlocksSuccessor : SlotPhase.HandsOver;
-        if (Old.Suspension is not null)
+        if (Successor is null)
+            return PhaseWithoutSuccessor(hasCanaryLimit);
+        return blocking.Contains(Old.Id) ? SlotPhase.BlocksSuccessor : SlotPhase.HandsOver;
+    }
+
+    private SlotPhase PhaseWithoutSuccessor(bool hasCanaryLimit)
+    {
+        if (Old.Suspension is not null) // first, because a suspended task may look idle or unready
             return SlotPhase.Suspended;
         if (Old.Status.State != TaskState.Running && Cause == StopCause.Update && !hasCanaryLimit)
             return SlotPhase.Idle; // not with canaries, whose limit this phase would bypass

@@ -17,7 +17,7 @@ public sealed class VolumeController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
         NodesWithRows(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
 
-    /// <summary>The former node may be marked down before or after its host has joined again.</summary>
+    /// <summary>Hosts with a new node ID. The former node may be marked down before or after the rejoin.</summary>
     private static IEnumerable<string> RejoinedNodes(StateChange change)
     {
         if (change.Snapshot.Placements.IsEmpty)
@@ -31,10 +31,8 @@ public sealed class VolumeController : IController
                 yield return node.Key;
     }
 
-    /// <summary>
-    /// The nodes that may report volumes which a restored cluster backup lacks. All are checked when a namespace
-    /// changes (the restore may have lost it), and after any node's first report, which may supersede another's copy.
-    /// </summary>
+    /// <summary>The nodes that may report volumes which a restored cluster backup lacks. All are checked if a namespace
+    /// changes (the restore may have lost it), or after a first report, which may supersede another's copy.</summary>
     private static IEnumerable<string> NodesToRecover(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
@@ -48,6 +46,7 @@ public sealed class VolumeController : IController
             && !VolumeRecovery.HasReportedVolumes(before.Node(new(key.Key)));
     }
 
+    /// <summary>The nodes whose stored rows the change may affect. Null keys mean a full resync.</summary>
     private static IEnumerable<string> NodesWithRows(StateChange change)
     {
         var state = change.Snapshot;
@@ -83,20 +82,26 @@ public sealed class VolumeController : IController
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 
-    /// <summary>Rejoins are checked before deletions: a host with a new node ID still has its data.</summary>
     /// <param name="node">null if it was removed</param>
     private static void DecideFor(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
     {
-        var isNodeLost = node is null or { IsDown: true };
         if (volume.IsTombstone)
             Tombstones.DeleteIfObsolete(draft, volume, node); // the row has no data, and only records a removal
-        else if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
+        else if (!VolumeHolds.IsAbandoned(state, volume))
+            ReconcileWithNode(state, draft, volume, node);
+        else if (volume.Hold?.Table == Table.VolumeMoves)
             VolumeHolds.ReleaseAndKeep(draft, volume); // even a partial copy may be all that is left of the data
-        else if (VolumeHolds.IsAbandoned(state, volume))
+        else
             VolumeHolds.Release(draft, volume);
-        else if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
+    }
+
+    /// <summary>Rejoins are checked before deletions: a host with a new node ID still has its data.</summary>
+    private static void ReconcileWithNode(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
+    {
+        var isNodeLost = node is null or { IsDown: true };
+        if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
             return; // a volume restore is about to replace the copy, or may have to return to it
-        else if (isNodeLost && FindRejoinedNode(state, draft, volume) is { } rejoined)
+        if (isNodeLost && FindRejoinedNode(state, draft, volume) is { } rejoined)
         {
             draft.Delete(volume);
             draft.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id });
@@ -110,10 +115,8 @@ public sealed class VolumeController : IController
             draft.Delete(volume);
     }
 
-    /// <summary>
-    /// A stale copy was deleted through Docker, and an intact active copy exists. Without one the row stays: it records
-    /// a <c>volume reset</c>, and the engine's disk may only be unmounted.
-    /// </summary>
+    /// <summary>A stale copy was deleted through Docker, and an intact active copy exists. Without one the row stays:
+    /// it records a <c>volume reset</c>, and the engine's disk may only be unmounted.</summary>
     private static bool WasPruned(StateSnapshot state, VolumeDraft draft, Volume volume)
     {
         if (volume is not { IsStale: true, Hold: null, Removal.Length: 0 }
@@ -129,23 +132,21 @@ public sealed class VolumeController : IController
     {
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
-        var result = inventory?.Removals.FirstOrDefault(removal => removal.Removal == volume.Removal);
+        var removalResult = inventory?.Removals.FirstOrDefault(removal => removal.Removal == volume.Removal);
+        var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the engine's volume has the row's ID as a label
         // An existing volume with a non-local driver is not tied to this node, so it needs no row.
         var isRemote = found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive;
-        if (result is { Error.Length: 0 } || isRemote)
+        if (removalResult is { Error.Length: 0 } || isRemote)
             draft.Delete(volume);
-        else if (result is not null)
+        else if (removalResult is { } result)
             draft.Put(volume with
             {
                 Removal = "",
                 Warning = $"volume {volume.DisplayName} was not removed from node {volume.Hostname}: {result.Error}",
                 IsStale = volume.IsStale || draft.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
             });
-        else if ((found?.Id == volume.Id && !volume.IsLabelled) || volume.Hostname != node.Description.Hostname)
-            draft.Put(volume with
-            {
-                IsLabelled = volume.IsLabelled || found?.Id == volume.Id, Hostname = node.Description.Hostname,
-            });
+        else if (isLabelled != volume.IsLabelled || volume.Hostname != node.Description.Hostname)
+            draft.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
     }
 
     /// <summary>Whether tasks switched to the other copy while the removal was pending.</summary>
@@ -157,6 +158,8 @@ public sealed class VolumeController : IController
     private static Node? FindRejoinedNode(StateSnapshot state, VolumeDraft draft, Volume volume) =>
         state.Nodes.Values.FirstOrDefault(node => node.IsReady && node.Description.Hostname == volume.Hostname
             && node.Description.Volumes?.Find(volume.EngineName)?.Id == volume.Id
-            && !draft.CopiesOf(volume.Name).Any(copy => copy.NodeId == node.Id
-                && (copy.EngineName == volume.EngineName || (copy.IsActive && volume.IsActive))));
+            && !draft.CopiesOf(volume.Name).Any(copy => copy.NodeId == node.Id && CannotShareNode(copy, volume)));
+
+    private static bool CannotShareNode(Volume copy, Volume other) =>
+        copy.EngineName == other.EngineName || (copy.IsActive && other.IsActive);
 }

@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>Combines a service's options with those for single hosts and paths. Pure.</summary>
+/// <summary>Combines a service's gateway options with "items": overrides for one host or path prefix. Pure.</summary>
 public static class ScopedOptions
 {
     private const int MaxScopes = 200;
@@ -26,6 +26,7 @@ public static class ScopedOptions
         foreach (var (_, _, option, text) in items)
             if (text is null)
                 labels = labels.Remove(option.Label);
+            // A list, such as of headers, is merged by key with the inherited one.
             else if (option.Type.AllowsCommas && labels.TryGetValue(option.Label, out var inherited))
                 labels = labels.SetItem(option.Label, string.Join('\n', OptionTypes
                     .SplitItems(inherited, allowsCommas: true).Prepend(text).DistinctBy(option.Type.ItemKey!)));

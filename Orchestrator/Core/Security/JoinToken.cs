@@ -7,10 +7,8 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// A join token: <c>SWMTKN-1-(digest of the CA)-(secret)</c>. The host verifies the cluster by the digest before it
-/// sends the secret. The secret authenticates the host and determines its role.
-/// </summary>
+/// <summary><c>SWMTKN-1-(digest of the CA)-(secret)</c>. A joining host verifies the cluster by the digest before it
+/// sends the secret, which authenticates the host and determines its role.</summary>
 public sealed class JoinToken
 {
     private const string Prefix = "SWMTKN-1-";

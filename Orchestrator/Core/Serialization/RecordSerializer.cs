@@ -9,10 +9,8 @@ namespace Orchestrator.Core.Serialization;
 /// Records as MessagePack: those with <see cref="MessagePackObjectAttribute"/> as arrays by <see cref="KeyAttribute"/>,
 /// closed hierarchies with <see cref="UnionAttribute"/> as <c>[tag, record]</c>. Equal values give equal bytes.
 /// </summary>
-/// <remarks>
-/// For compatibility between versions, readers skip unknown slots. A missing or nil slot keeps the property's
-/// initial value; a <c>required</c> property, which has none, gets the empty value of its type.
-/// </remarks>
+/// <remarks>For compatibility between versions, readers skip unknown slots. A missing or nil slot keeps the property's
+/// initial value, or gives a <c>required</c> property the empty value of its type.</remarks>
 public static class RecordSerializer
 {
     /// <summary>The maximum nesting of records and collections.</summary>

@@ -59,8 +59,8 @@ internal sealed partial class RoleLoop(
                     await DiscardLogAsync(node);
                     break;
             }
-            // A worker has no autolock. Delete the Raft log first: removing the seal would expose the log's key.
-            if (!node.State.Manager && !context.Seal.HasApplied(""))
+            // A worker has no autolock (the seal). Delete the Raft log first: unsealing would expose the log's key.
+            if (!node.State.Manager && !context.Seal.HasApplied(unlockKey: ""))
             {
                 _promotion.DeleteData();
                 context.Seal.Remove();

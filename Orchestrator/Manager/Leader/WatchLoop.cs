@@ -64,7 +64,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         }
     }
 
-    /// <returns>whether a change has ended the wait</returns>
+    /// <returns>whether the wait ended with a change that the step watches, or with a new Raft log format</returns>
     private async Task<bool> WaitAsync(NextStep next, int logFormat, CancellationToken ct)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);

@@ -167,10 +167,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         await Task.WhenAll([.. loops, _demand.WaitForEndAsync()]);
     }
 
-    /// <summary>
-    /// Waits until <see cref="RunAsync"/> has put the host's stored key into <see cref="Description"/>. A session that
-    /// started earlier would report no key, and the node's traffic would be unencrypted until the next report.
-    /// </summary>
+    /// <summary>Waits until <see cref="RunAsync"/> has put the host's stored key into <see cref="Description"/>. An
+    /// earlier session would report no key, and traffic would be unencrypted until the next report.</summary>
     public async Task WaitForKeyAsync(CancellationToken ct)
     {
         if (new Tunnel(_programs, _settings).HasKey)
@@ -300,12 +298,10 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             try
             {
-                if (!isInitialized || problem.Length > 0)
-                    problem = await NetworkSupport.CheckAsync(_programs, ct);
-                if (!isInitialized && problem.Length == 0)
+                if (!isInitialized)
                 {
-                    await InitializeAsync(ct);
-                    isInitialized = true;
+                    problem = await TryInitializeAsync(ct);
+                    isInitialized = problem.Length == 0;
                 }
                 _keyChecked.TrySetResult();
                 var fullCheck = _time.GetElapsedTime(checkedAt) >= _settings.CheckInterval;
@@ -333,27 +329,32 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             var polls = _reconciler is { Proxy.IsActive: true };
             await (polls ? _wakeProxy.WaitAsync(HelperPoll, ct) : _wakeProxy.WaitAsync(ct));
-            if (Volatile.Read(ref _routed) is not { } routed || _reconciler?.Proxy is not { } proxy)
-                continue;
-            var mesh = proxy.Mesh;
-            lock (_gate)
-                proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Version > 0;
-            await proxy.ApplyAsync(routed.Desired, ct);
-            await _demand.ConnectAsync(proxy.QueueingProxies, ct);
-            if (!ReferenceEquals(mesh, proxy.Mesh)) // the apply loop depends on the proxy's routing mesh state
-            {
-                _skipDebounce.Set();
-                _wakeApply.Set();
-            }
-            var changed = routed.Acknowledgeable is var (number, fullSyncs) && Acknowledge(number, fullSyncs);
-            var (error, failing) = (proxy.Error, proxy.FailingRoutes);
-            var isReported = UpdateDescription(before =>
-                before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
-                    ? before
-                    : before with { ProxyError = error, FailingRoutes = failing });
-            if (!isReported && changed)
-                Changed();
+            if (Volatile.Read(ref _routed) is { } routed && _reconciler is { } reconciler)
+                await UpdateProxyAsync(reconciler, routed, ct);
         }
+    }
+
+    private async Task UpdateProxyAsync(NetworkReconciler reconciler, RoutedState routed, CancellationToken ct)
+    {
+        var proxy = reconciler.Proxy;
+        var meshBefore = proxy.Mesh;
+        lock (_gate)
+            proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Version > 0;
+        await proxy.ApplyAsync(routed.Desired, ct);
+        await _demand.ConnectAsync(proxy.QueueingProxies, ct);
+        if (!ReferenceEquals(meshBefore, proxy.Mesh)) // the apply loop depends on the proxy's routing mesh state
+        {
+            _skipDebounce.Set();
+            _wakeApply.Set();
+        }
+        var isAcknowledged = routed.Acknowledgeable is var (number, fullSyncs) && Acknowledge(number, fullSyncs);
+        var (error, failing) = (proxy.Error, proxy.FailingRoutes);
+        var isReported = UpdateDescription(before =>
+            before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
+                ? before
+                : before with { ProxyError = error, FailingRoutes = failing });
+        if (isAcknowledged && !isReported)
+            Changed();
     }
 
     private async Task MaintenanceLoopAsync(CancellationToken ct)
@@ -441,11 +442,15 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     /// <summary>A reboot loses the router, and managers may stay unreachable, so the saved view is applied.</summary>
-    private async Task InitializeAsync(CancellationToken ct)
+    /// <returns>why this host cannot run networks; empty on success</returns>
+    private async Task<string> TryInitializeAsync(CancellationToken ct)
     {
+        if (await NetworkSupport.CheckAsync(_programs, ct) is { Length: > 0 } problem)
+            return problem;
         if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             UpdateDescription(before => before with { PublicKey = key });
         await UseSavedViewAsync(repairs: false, ct);
+        return "";
     }
 
     /// <param name="repairs">also use it if the router exists, but it or the host's rules are broken</param>
@@ -474,29 +479,32 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         int fullSyncs;
         lock (_gate)
             (desired, waiting, fullSyncs) = (_desired, [.. _waiting], _fullSyncs);
-
         // Until the managers send a view, the kernel's existing configuration is kept.
         if (_removed || desired.View.Self == 0)
             return;
-
         // The files show that an earlier daemon has left a router, whose addresses may have to change.
         var applies = problem.Length == 0 && (desired.NeedsRouter || _reconciler is not null || HasEarlierFiles());
         if (applies)
-        {
-            _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
-            // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
-            await _reconciler.ApplyAsync(
-                desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Acknowledgeable)),
-                CancellationToken.None);
-            if (!_reconciler.IsMaintained)
-                _wakeMaintenance.Set();
-        }
-
+            await ProgramKernelAsync(desired, fullCheck, ct);
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
         var isAcknowledged = !applies && Acknowledge(desired.View.Version, fullSyncs);
-        CompleteWaiting(isAcknowledged, problem, desired, waiting);
+        CompleteWaiting(problem, desired, waiting);
+        var isReported = ReportError(problem.Length > 0 ? problem : _joinError);
+        if (isAcknowledged && !isReported)
+            Changed();
         if (applies)
             PassToProxy(new RoutedState(desired, (desired.View.Version, fullSyncs)));
+    }
+
+    private async Task ProgramKernelAsync(NetworkIntent desired, bool fullCheck, CancellationToken ct)
+    {
+        _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
+        // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
+        await _reconciler.ApplyAsync(
+            desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Acknowledgeable)),
+            CancellationToken.None);
+        if (!_reconciler.IsMaintained)
+            _wakeMaintenance.Set();
     }
 
     private bool HasEarlierFiles() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
@@ -519,8 +527,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void CompleteWaiting(
-        bool changed, string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
+    private void CompleteWaiting(string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
     {
         foreach (var task in waiting)
             if (problem.Length > 0)
@@ -528,24 +535,21 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             else if (_reconciler is { IsMaintained: true } reconciler
                 && ProxyConfigs.IsMeshReady(desired, reconciler.Mesh, task.Task))
                 task.Done.TrySetResult(reconciler.Mtu);
-        if (!UpdateDescription(problem.Length > 0 ? problem : _joinError) && changed)
-            Changed();
     }
 
-    /// <summary>Fails the waiting tasks, which may retry.</summary>
     private void FailWaiting(Exception error)
     {
         LogFailed(_logger, error.Message, error is NetworkException ? null : error);
         ImmutableArray<WaitingTask> waiting;
         lock (_gate)
             waiting = [.. _waiting];
-        foreach (var task in waiting)
+        foreach (var task in waiting) // the tasks may retry
             task.Done.TrySetException(error as NetworkException ?? new NetworkException(error.Message, error));
-        UpdateDescription(error.Message);
+        ReportError(error.Message);
     }
 
-    /// <returns>whether the description has changed</returns>
-    private bool UpdateDescription(string error)
+    /// <returns>whether the description has changed, which raises <see cref="Changed"/></returns>
+    private bool ReportError(string error)
     {
         var taken = _reconciler?.TakenPorts ?? [];
         return UpdateDescription(before => before.Error == error && before.TakenPorts.SequenceEqual(taken)

@@ -20,13 +20,11 @@ internal static class InPlaceStepper
 {
     private const string RestartingError = "not ready: starting again";
 
-    /// <param name="main">the ordinary step, which the main container would take otherwise</param>
+    /// <param name="main">the step that the main container would take otherwise</param>
     /// <returns>null if the ordinary step applies</returns>
     public static Step? Decide(TaskRecord task, InspectResult seen, Step main, DateTimeOffset now)
     {
-        // Dropped: the managers have deleted the task. Fenced: the node must stop it, whatever its desired state.
-        if (task is not { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
-            || task.Assignment.Desired >= TaskState.Shutdown || task.Pod?.Ending is not null)
+        if (!CanRestart(task))
             return null;
         if (task.Assignment is { Suspension: { } requested, DefersSuspension: false }
             && requested.PhaseIn(task.Status) is null)
@@ -46,6 +44,11 @@ internal static class InPlaceStepper
             return RestartWhenDue(task, due, now);
         return AfterFailure(task, found, main, now);
     }
+
+    /// <summary>Not if the task is ending, deleted (dropped), or must stop despite its assignment (fenced).</summary>
+    private static bool CanRestart(TaskRecord task) =>
+        task is { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
+        && task.Assignment.Desired < TaskState.Shutdown && task.Pod?.Ending is null;
 
     /// <summary>The task is stopping or stopped, and will start again.</summary>
     public static bool IsDown(TaskRecord task) =>
@@ -88,6 +91,7 @@ internal static class InPlaceStepper
         // The suspension's time limit does not shorten the grace period: a database must be able to shut down cleanly.
         if (isRunning && progress.Phase == SuspensionPhase.Stopping)
             return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();
+        // The suspension ends at its deadline, or if a container runs again although it had stopped.
         var deadline = ResumeTimeOf(task, progress, now);
         if (isRunning || deadline <= now)
             return Enter(SuspensionPhase.Resumed, RestartingError) with { RestartAt = now };
@@ -123,14 +127,16 @@ internal static class InPlaceStepper
     {
         if (IsExclusive(task) && task.Assignment.Desired <= TaskState.Ready)
             return new Step.Wait(null);
+        // A due time beyond the longest backoff means that the clock was set back.
         return due > now && due <= now + PodProgress.RestartBackoff.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
     private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step main, DateTimeOffset now)
     {
-        if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts
-            || (task.IsPod && new PodView(task, seen).Pause?.State != ContainerState.Running))
+        if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts)
             return null;
+        if (task.IsPod && new PodView(task, seen).Pause?.State != ContainerState.Running)
+            return null; // the pause container owns the pod's network
         if (main is Step.Stop { Unhealthy: true })
             return new SuspendTask(Unhealthy: true);
         if (seen.Container is not { State: ContainerState.Exited } ended || main is not Step.Report { Status: var end })

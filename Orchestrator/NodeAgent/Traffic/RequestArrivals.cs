@@ -1,9 +1,6 @@
 namespace Orchestrator.NodeAgent.Traffic;
 
-/// <summary>
-/// Derives request rates from successive readings of a node's proxies. A request counts when it arrives: the rate of
-/// completed requests would fall just when a service is overloaded.
-/// </summary>
+/// <summary>Derives request rates from a node's proxies. Counts arrivals: completions fall under overload.</summary>
 internal sealed class RequestArrivals
 {
     /// <summary>The cumulative request counters of the last reading, by proxy process and service.</summary>

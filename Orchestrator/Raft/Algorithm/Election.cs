@@ -12,14 +12,13 @@ internal sealed class Election(RaftState state)
     /// <summary>A member does not campaign while its disk is stalled or a snapshot is replacing its log.</summary>
     private bool CanCampaign => IsEligible && !state.DiskIsStalled && !state.Disk.IsInstalling;
 
-    /// <summary>
-    /// Includes a member demoted by a change that is not known to be committed. It may be the only one with that
-    /// entry, and then no other member's log is recent enough to win.
-    /// </summary>
+    /// <summary>Includes a member whose demotion may be uncommitted. If only it has that entry, no other member's log
+    /// is recent enough to win.</summary>
     private bool IsEligible => state.IsVoter || state.Members.Previous.IsVoter(state.Self);
 
     /// <summary>A single voter need not wait for the election timeout.</summary>
-    private bool IsSoleVoter => state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
+    private bool IsSoleVoter =>
+        state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
 
     private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.SilentTicks >= 2 * state.Options.HeartbeatTicks;
 

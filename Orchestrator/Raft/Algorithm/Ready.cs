@@ -6,10 +6,7 @@ internal sealed record Ready
     /// <summary>Send now, in order per receiver. A message that depends on a flush appears only after it.</summary>
     public ImmutableArray<Message> Messages { get; init; } = [];
 
-    /// <summary>
-    /// Write durably, then call <see cref="RaftCore.Flushed"/>. Null if there is nothing to write, or while another
-    /// flush is in flight.
-    /// </summary>
+    /// <summary>Persist it, then call <see cref="RaftCore.Flushed"/>. Null if unneeded or one is in flight.</summary>
     public Flush? Flush { get; init; }
 
     /// <summary>Durable here too. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.</summary>
@@ -21,10 +18,8 @@ internal sealed record Ready
     /// <summary>Snapshot chunks that peers need. Read each, then call <see cref="RaftCore.SendChunk"/>.</summary>
     public ImmutableArray<SnapshotRead> SnapshotReads { get; init; } = [];
 
-    /// <summary>
-    /// The latest snapshot is unreadable. Take a new one of the applied state, even at the same index, then call
-    /// <see cref="RaftCore.SnapshotTaken"/>.
-    /// </summary>
+    /// <summary>The latest snapshot is unreadable. Snapshot the applied state, even at the same index, then call
+    /// <see cref="RaftCore.SnapshotTaken"/>.</summary>
     public bool WantsSnapshot { get; init; }
 
     /// <summary>Forwarded commands that the leader rejected, by ticket.</summary>
@@ -49,10 +44,8 @@ internal sealed record Flush
     /// <summary>A snapshot chunk from the leader, stored beside the log until the snapshot is complete.</summary>
     public Message.SnapshotChunk? Chunk { get; init; }
 
-    /// <summary>
-    /// The chunk is the last one: verify and install the snapshot, drop the log, and restore the state machine before
-    /// calling <see cref="RaftCore.Flushed"/>.
-    /// </summary>
+    /// <summary>The chunk is the last: verify and install the snapshot, drop the log, restore the state machine, and
+    /// then call <see cref="RaftCore.Flushed"/>.</summary>
     public bool Installs { get; init; }
 }
 

@@ -104,7 +104,6 @@ internal sealed class ApplySteps
     {
         var steps = StackSteps.Diff(Plan, state, prunes: false).WithPruning(_after.Stack, state);
         // Pruning removes all that the new translation lacks. Keep only the removals that this command causes.
-        // The translation need not list the files of a stored Secret or ConfigMap, so only targets lose any.
         return steps with
         {
             Removed = steps.Removed.RemoveAll(service => !IsTarget(service.Spec.Labels)
@@ -113,18 +112,19 @@ internal sealed class ApplySteps
                 && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
             RemovedBackups = steps.RemovedBackups.RemoveAll(policy =>
                 !_before.Stack.Backups.Any(old => old.Policy.Volume == policy.Volume && _targets.Contains(old.Origin))),
-            RemovedSecrets = Removed(steps.RemovedSecrets, state.Secrets),
-            RemovedConfigs = Removed(steps.RemovedConfigs, state.Configs),
+            RemovedSecrets = FilesToRemove(steps.RemovedSecrets, state.Secrets),
+            RemovedConfigs = FilesToRemove(steps.RemovedConfigs, state.Configs),
         };
-
-        // A file of a deleted object is still in the translation if a workload refers to it by its key.
-        ImmutableArray<TaskFileDto> Removed(ImmutableArray<TaskFileDto> dropped, IReadOnlyList<TaskFileDto> all) =>
-        [
-            .. dropped.Where(file => IsTarget(file.Spec.Labels)).Union(all.Where(file =>
-                StackNames.Of(file.Spec.Labels) == StackNames.Applied
-                && _deleted.Contains(StackNames.OriginOf(file.Spec.Labels)))),
-        ];
     }
+
+    /// <summary>The translation need not list the files of a stored Secret or ConfigMap, so only targets lose any. A
+    /// deleted object loses all, even one that stays in the translation because a workload refers to its key.</summary>
+    private ImmutableArray<TaskFileDto> FilesToRemove(
+        ImmutableArray<TaskFileDto> pruned, IReadOnlyList<TaskFileDto> existing) =>
+        [.. pruned.Where(file => IsTarget(file.Spec.Labels)).Union(existing.Where(BelongsToDeletedObject))];
+
+    private bool BelongsToDeletedObject(TaskFileDto file) => StackNames.Of(file.Spec.Labels) == StackNames.Applied
+        && _deleted.Contains(StackNames.OriginOf(file.Spec.Labels));
 
     private static IEnumerable<string?> DataOf(ServiceSpecDto spec) => spec.Mounts()
         .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
@@ -145,16 +145,19 @@ internal sealed class ApplySteps
         };
     }
 
-    /// <returns>a target as is; another service with the difference merged into its live spec; null to skip</returns>
+    /// <returns>null to skip the service</returns>
     private PlannedService? ToSend(PlannedService service)
     {
-        var name = service.Spec.Name;
         if (IsTarget(service.Spec.Labels))
             return service;
+        var before = _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == service.Spec.Name);
         // A stored object alone creates nothing: a user with fewer permissions may have written it.
-        if (_before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is not { } before
-            || LiveService(name) is not { } live)
-            return null;
+        return before is not null && LiveService(service.Spec.Name) is { } live ? Merge(service, before, live) : null;
+    }
+
+    /// <summary>A three-way merge of the translations' difference into the live spec; null if there is none.</summary>
+    private PlannedService? Merge(PlannedService service, PlannedService before, ServiceDto live)
+    {
         // A job keeps its template, because a new one would run it again.
         var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
         var raisesMinimum = after.Mode is { Replicated.Replicas: null }
@@ -187,14 +190,10 @@ internal sealed class ApplySteps
             || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
     }
 
-    private bool ShouldSend(ServiceNameSpecDto name)
-    {
-        if (IsTarget(name.Labels))
-            return true;
-        if (_before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before)
-            return true;
-        return !ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name);
-    }
+    /// <summary>Sends targets, new Services, and changed Services that still exist.</summary>
+    private bool ShouldSend(ServiceNameSpecDto name) => IsTarget(name.Labels)
+        || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
+        || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
 
     /// <summary>The files of targets, and the other files that the services use, as external references.</summary>
     private ImmutableArray<PlannedFile> Files(
@@ -206,13 +205,11 @@ internal sealed class ApplySteps
             service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Location))
                 .ToList();
         var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
-        return
-        [
-            .. planned.Where(file => IsTarget(file.Request?.Labels) || names.Contains(file.Name)
-                    || services.Any(service => isUsed(service.Spec, file.Name)))
-                .Select(file => IsTarget(file.Request?.Labels) ? file : file with { Request = null })
-                .UnionBy(references, file => file.Name),
-        ];
+        var needed = planned.Where(file => IsTarget(file.Request?.Labels) || IsInUse(file.Name))
+            .Select(file => IsTarget(file.Request?.Labels) ? file : file with { Request = null });
+        return [.. needed.UnionBy(references, file => file.Name)];
+
+        bool IsInUse(string file) => names.Contains(file) || services.Any(service => isUsed(service.Spec, file));
     }
 
     private long? LimitUpdate(Func<QuotaDto, long?> read) =>

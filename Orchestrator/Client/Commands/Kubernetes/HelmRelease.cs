@@ -11,9 +11,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// Plans <c>helm install</c> or <c>helm upgrade</c> without a release record: all state is in labels, so the same files
-/// give the same plan. It is an install until the install hooks have completed, or while the files equal the installed
-/// ones. Hooks become jobs, ordered through dependencies, which the managers enforce without a client. Pure.
+/// Plans <c>helm install</c> or <c>helm upgrade</c> without a release record: labels hold a digest of the files, so the
+/// same files give the same plan. It is an install until the install hooks have completed, or while the digest is the
+/// installed one. Hooks become jobs, ordered through dependencies, which the managers enforce without a client. Pure.
 /// </summary>
 internal sealed class HelmRelease
 {
@@ -40,29 +40,21 @@ internal sealed class HelmRelease
         var deployed = ServicesInFiles();
         _isInstalling = _live.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
         if (!_isInstalling)
-            Plan = Plan with
-            {
-                Secrets = KeepHookData(Plan.Secrets, state.Secrets),
-                Configs = KeepHookData(Plan.Configs, state.Configs),
-            };
+            Plan = WithExistingHookData(state);
         if (!Plan.Services.Any(IsHookJob))
             return;
         _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
-        var repeatsInstall = !_forcesUpgrade && deployed.Count > 0
-            && deployed.TrueForAll(item => item.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest);
+        var repeatsInstall = !_forcesUpgrade && deployed.Count > 0 && deployed.TrueForAll(HasInstallDigest);
         if (_isInstalling || repeatsInstall)
             _action = HelmHook.Install;
-        var hooks = HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"));
-        _repeatsRelease = repeatsInstall || hooks.Any(hook => ReusableRunId(hook.Spec.Name!) is not null);
+        _repeatsRelease = repeatsInstall || ReusesHookRun();
         Plan = Plan with { Services = [.. Ordered()] };
     }
 
     public StackPlan Plan { get; }
 
-    /// <summary>
-    /// The plan repeats the last release, but changes something that the digest does not cover: the value of a secret
-    /// or config, a setting of a Service, or the image behind a tag.
-    /// </summary>
+    /// <summary>The plan repeats the last release, but changes something that the digest does not cover: the value of
+    /// a secret or config, a setting of a Service, or the image behind a tag.</summary>
     /// <param name="steps">the steps of <see cref="Plan"/>, with their images resolved</param>
     public bool NeedsUpgrade(StackSteps steps) => _repeatsRelease && !_isInstalling && HasOtherChanges(steps);
 
@@ -113,6 +105,12 @@ internal sealed class HelmRelease
         return _live.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
     }
 
+    private bool HasInstallDigest(ServiceDto service) =>
+        service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest;
+
+    private bool ReusesHookRun() => HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"))
+        .Any(hook => ReusableRunId(hook.Spec.Name!) is not null);
+
     private bool IsUnfinishedInstallHook(ServiceDto service) => service.Spec.Labels!.ContainsKey(WorkloadLabels.Install)
         && service.Spec.Labels.TryGetValue(WorkloadLabels.Hook, out var phase)
         && HookOf(service.Spec.Labels)?.Events.Contains(phase) == true && OutcomeOf(service) != "complete";
@@ -124,7 +122,12 @@ internal sealed class HelmRelease
         && service.Spec.Mode?.ReplicatedJob is not null
         && ServiceOptions.Schedule.Read(service.Spec.Labels).Length == 0;
 
-    /// <summary>Keeps the data of existing hook files: charts use a hook to generate a password only once.</summary>
+    /// <summary>Keeps existing secrets and configs that are hooks: charts generate a password only once.</summary>
+    private StackPlan WithExistingHookData(StackState state) => Plan with
+    {
+        Secrets = KeepHookData(Plan.Secrets, state.Secrets), Configs = KeepHookData(Plan.Configs, state.Configs),
+    };
+
     private ImmutableArray<PlannedFile> KeepHookData(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
     {
@@ -135,9 +138,7 @@ internal sealed class HelmRelease
             && HookOf(file.Request.Labels) is not null && names.Contains(file.Name);
     }
 
-    /// <summary>
-    /// Pre-hooks, workloads, then post-hooks. A service is sent after the jobs it awaits, so it never sees an old run.
-    /// </summary>
+    /// <summary>Pre-hooks, workloads, post-hooks. Awaited jobs are sent first, so that no old run counts.</summary>
     private IEnumerable<PlannedService> Ordered()
     {
         string[] previous = [];
@@ -176,6 +177,7 @@ internal sealed class HelmRelease
 
     private ServiceSpecDto ForPhase(ServiceSpecDto spec, string phase)
     {
+        // A hook for both phases needs two jobs, and so a second name.
         var isSecondRun = phase == $"post-{_action}" && HookOf(spec.Labels)!.Events.Contains($"pre-{_action}");
         var name = isSecondRun ? ObjectNames.OfService($"{spec.Name}-post") : spec.Name!;
         var container = spec.TaskTemplate!.ContainerSpec!;
@@ -193,6 +195,7 @@ internal sealed class HelmRelease
 
     private string RunIdPrefix => _action == HelmHook.Install ? HelmHook.Install : _digest;
 
+    /// <summary>The release (install, or an upgrade's digest), then the job's next iteration.</summary>
     private string RunIdOf(string name) => ReusableRunId(name)
         ?? $"{RunIdPrefix}.{(_live.GetValueOrDefault(name)?.JobStatus?.JobIteration.Index ?? 0) + 1}";
 

@@ -57,7 +57,7 @@ internal static class ExplanationText
             WriteFailing(run, failing, task.Name[..task.Name.LastIndexOf('.')], output);
         else
             FailureReport.WriteOutput(run.Out, output);
-        if (task.Node is { } found && task.Failing is not { Again: null })
+        if (task.Node is { } found && task.Failing is not { Again: null }) // Again is null if no restart follows
             run.Out.WriteLine(found.Fits
                 ? $"{found.Name} is still suitable for the task"
                 : $"{found.Name} is no longer suitable for the task: {found.Detail}; {found.Remedy}");

@@ -70,18 +70,14 @@ internal static class ImagePinning
         catch (CliException e) when (e.Status is not (null or 501 or 503))
         {
             var isDenied = e.Status is 401 or 403; // the nodes may still have credentials, stored with the service
-            if ((!isDenied || !isNamed) && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
+            var mayKeepDigest = !isDenied || !isNamed;
+            if (mayKeepDigest && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
             {
                 container.Image = before; // otherwise an unreachable registry would cause all tasks to be replaced
                 run.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
             }
             else
-            {
-                if (isNamed && spec.TaskTemplate?.Placement is { } placement)
-                    placement.Platforms = null; // the tag's current image may support other platforms
-                run.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
-                    + "Each node resolves the tag itself, so tasks may run different versions of the image.");
-            }
+                LeaveUnpinned(run, spec, isNamed, reference, e);
             if (isDenied && auth is null)
                 run.Error.WriteLine(
                     $"  The registry may require credentials: run swarmnet login {image.Registry}, "
@@ -91,6 +87,15 @@ internal static class ImagePinning
         {
             // No node runs images: there is nothing to pin.
         }
+    }
+
+    private static void LeaveUnpinned(
+        Invocation run, ServiceSpecDto spec, bool isNamed, string? reference, CliException e)
+    {
+        if (isNamed && spec.TaskTemplate?.Placement is { } placement)
+            placement.Platforms = null; // the tag's current image may support other platforms
+        run.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
+            + "Each node resolves the tag itself, so tasks may run different versions of the image.");
     }
 
     internal static string StripDigest(string? image) => TextFormat.Image(image, inFull: false);

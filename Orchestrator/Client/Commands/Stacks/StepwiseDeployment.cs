@@ -44,10 +44,8 @@ internal sealed class StepwiseDeployment(
 
     private static bool IsFileRemoval(StackRequest request) => request.Phase == DeploymentPhases.Finish;
 
-    /// <summary>
-    /// The removals that wait until the services have converged. For Kubernetes manifests, these are the secrets and
-    /// configs (files), which a failed update falls back to. For Compose, they are the services that old tasks call.
-    /// </summary>
+    /// <summary>The removals that wait for convergence. For Kubernetes manifests, these are secrets and configs
+    /// (files), which a failed update falls back to. For Compose, they are services that old tasks call.</summary>
     private List<StackRequest> DeferredRemovalsOf(NamespaceStep ns)
     {
         var services = ns.Steps.Services;

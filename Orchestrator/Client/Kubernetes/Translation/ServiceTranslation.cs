@@ -29,27 +29,7 @@ internal sealed class ServiceTranslation
             spec.Error("at least one port is required");
         Backends = isExternal ? [] : ServiceBackends.Select(spec["selector"], set);
         Ports = isExternal ? [] : [.. spec["ports"].Items.Select(Map)];
-        Name = new PlannedServiceName(new ServiceNameSpecDto
-        {
-            Name = ObjectNames.OfService(set.Prefixed(source.Name)),
-            DnsName = source.Name,
-            Labels = set.LabelsOf(source),
-            Network = ObjectSet.Network,
-            // Without a port map, every port would lead to the tasks.
-            Services = Ports.Length > 0 && !isHeadless && Ports.All(port => port.Target is null)
-                ? []
-                : [.. Backends.Select(BackendNameOf)],
-            Ports = [.. Ports.Where(port => port.Target is not null || Backends.Length == 0).Select(port =>
-                new ServiceNamePortDto
-                {
-                    Name = port.Name, Protocol = port.Protocol, Port = port.Port, TargetPort = port.Target ?? port.Port,
-                })],
-            Headless = isHeadless,
-            PublishNotReady = spec["publishNotReadyAddresses"].IsTrue
-                || source.Annotations["service.alpha.kubernetes.io/tolerate-unready-endpoints"].IsTrue,
-            BySource = spec["sessionAffinity"].Text == "ClientIP" && !isHeadless && !isExternal,
-            ExternalName = isExternal ? spec["externalName"].Text : null,
-        }, source.Root.Location);
+        Name = new PlannedServiceName(NameSpecOf(set, isExternal, isHeadless), source.Root.Location);
         if (ServiceNameRules.ProblemOf(Name.Spec) is { } problem)
             spec.Error(problem);
     }
@@ -64,6 +44,29 @@ internal sealed class ServiceTranslation
 
     /// <summary>The port name that restricts published ports to one pod; null for whole workloads.</summary>
     public string? SlotPortName => Backends is [var backend] ? SlotTargets.PortNameOf(BackendNameOf(backend)) : null;
+
+    private ServiceNameSpecDto NameSpecOf(ObjectSet set, bool isExternal, bool isHeadless)
+    {
+        // Without a port map, every port would lead to the tasks, so such a name gets no backends.
+        var hasOnlyClosedPorts = Ports.Length > 0 && !isHeadless && Ports.All(port => port.Target is null);
+        return new ServiceNameSpecDto
+        {
+            Name = ObjectNames.OfService(set.Prefixed(Source.Name)),
+            DnsName = Source.Name,
+            Labels = set.LabelsOf(Source),
+            Network = ObjectSet.Network,
+            Services = hasOnlyClosedPorts ? [] : [.. Backends.Select(BackendNameOf)],
+            Ports = [.. Ports.Where(port => port.Target is not null || Backends.Length == 0).Select(ToDto)],
+            Headless = isHeadless,
+            PublishNotReady = Source.Spec["publishNotReadyAddresses"].IsTrue
+                || Source.Annotations["service.alpha.kubernetes.io/tolerate-unready-endpoints"].IsTrue,
+            BySource = Source.Spec["sessionAffinity"].Text == "ClientIP" && !isHeadless && !isExternal,
+            ExternalName = isExternal ? Source.Spec["externalName"].Text : null,
+        };
+    }
+
+    private static ServiceNamePortDto ToDto(ServicePort port) =>
+        new() { Name = port.Name, Protocol = port.Protocol, Port = port.Port, TargetPort = port.Target ?? port.Port };
 
     private string BackendNameOf(Workload backend) =>
         backend.Source.Kind == "StatefulSet" && ServiceBackends.OrdinalOf(Source.Spec["selector"]) is { } ordinal

@@ -46,7 +46,7 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
             volume.Root.Skip("has no effect: no workload mounts a claim that matches it");
     }
 
-    /// <summary>No binding is stored, so a choice among several could give a claim other data next time.</summary>
+    /// <summary>Requires a unique match: no binding is stored, so a choice could give other data next time.</summary>
     private KubernetesObject? Match(KubernetesObject claim, LabelSelector selector)
     {
         var matches = _free.Concat(_matched).Where(volume => !volume.Spec["claimRef"].Exists
@@ -133,7 +133,7 @@ internal sealed class VolumeClaims
     public MountDto OfTemplate(Field template, Workload workload)
     {
         var (metadata, spec) = (template["metadata"], template["spec"]);
-        _ = (metadata["labels"], spec["accessModes"]); // one replica uses each volume
+        _ = (metadata["labels"], spec["accessModes"]); // reading marks them as translated; one replica uses each volume
         if (spec["storageClassName"].Text is not null)
             spec["storageClassName"].Warn("has no effect: each replica gets a local volume");
         if (spec["volumeName"].Text is not null || spec["selector"].Entries.Any())

@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// A restore from a cluster backup. The original may still run, as in a restore test, so the restored cluster has
-/// another identity in backup repositories. Its <see cref="Cluster.Id"/> stays, because certificates contain it.
-/// </summary>
+/// <summary>A restore from a cluster backup. The original may still run, as in a test, so the fork has its own identity
+/// in backup repositories. Its <see cref="Cluster.Id"/> stays, because certificates contain it.</summary>
 [MessagePackObject]
 public sealed record ClusterFork
 {

@@ -73,7 +73,7 @@ public sealed class TaskChannel : IAsyncDisposable
         _consumed += next.Frame.Cost;
         if (next.Frame.Kind != TaskFrameKind.Error)
             return next.Frame;
-        var text = next.Frame.Text.PadRight(1);
+        var text = next.Frame.Text.PadRight(1); // one character for the kind of failure, then the message
         throw new TaskAccessException((TaskFailure)text[0], text[1..]);
     }
 
@@ -84,7 +84,7 @@ public sealed class TaskChannel : IAsyncDisposable
         Invariant.Require(frame.Payload.Length <= TaskFrame.MaxPayloadBytes, "a payload fits into a frame");
         ct.ThrowIfCancellationRequested();
         Ended.ThrowIfCancellationRequested();
-        if (frame.Kind <= TaskFrameKind.Error)
+        if (frame.Kind <= TaskFrameKind.Error) // the ordered kinds
         {
             while (Volatile.Read(ref _credit) < frame.Cost)
             {
@@ -170,7 +170,7 @@ public sealed class TaskChannel : IAsyncDisposable
     {
         switch (frame.Kind)
         {
-            case <= TaskFrameKind.Error:
+            case <= TaskFrameKind.Error: // the ordered kinds
                 if (Interlocked.Add(ref _peerCredit, -frame.Cost) < 0)
                     throw new InvalidDataException("it sent more data than its credit allows");
                 _ordered.Writer.TryWrite((frame, buffer));

@@ -4,10 +4,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>
-/// Limits failed logins by client address. Valid credentials never count, so a misconfigured job cannot lock out
-/// other users at the same address.
-/// </summary>
+/// <summary>Limits failed logins by address. Valid ones never count, so a faulty job locks nobody out.</summary>
 internal sealed class LoginLimiter
 {
     public const int Burst = 20;

@@ -180,13 +180,13 @@ internal sealed class BackupEndpoints(ApiContext context)
                 throw ApiException.Unavailable("too many snapshot listings are in progress: try again");
             var result = await new ResticExchange(manager.Streams, manager.Time)
                 .TryAsync(node.Id, request, http.RequestAborted);
+            if (result.Error.Length > 0)
+                throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
             // Relates each snapshot to the volume's current data, and to the cluster that took it.
             var lineage = new VolumeLineage(state, new BackupCatalog(state), ns, name, result.Snapshots);
             var owners = new BackupOwners(state.Cluster!);
-            IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
-                ? [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))]
-                : throw ApiException.Conflict(
-                    $"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
+            IReadOnlyList<VolumeSnapshotDto> list =
+                [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))];
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally
@@ -202,7 +202,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         if (BackupPolicy.IsTemplate(name))
         {
             if (ReplicaRun.FolderNode(state, ns, name, repository) is { } last)
-                return state.Node(last)!;
+                return state.Node(last)!; // a repository in a local directory is on the node of the last backup
             copies = [.. BackupCatalog.CopiesMatching(state, ns, name)];
         }
         return copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(node => node is { IsReady: true })

@@ -3,10 +3,8 @@ using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 
 namespace Orchestrator.Manager.Api.Oidc;
 
-/// <summary>
-/// A provider's discovery document and keys, fetched when a request needs them. The library's own cache refreshes in
-/// the background, so it would refuse the first tokens after a key rotation.
-/// </summary>
+/// <summary>A provider's discovery document and keys, fetched on demand. The library's own cache refreshes in the
+/// background, so it would refuse the first tokens after a key rotation.</summary>
 internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, TimeProvider time)
 {
     /// <summary>Anyone can send a token with an unknown key, so that must not cause a request each time.</summary>

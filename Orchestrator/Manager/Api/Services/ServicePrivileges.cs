@@ -46,7 +46,7 @@ internal static class ServicePrivileges
         return admitted;
     }
 
-    /// <summary>Refuses a dry run as the write would be. Clients do not send an unchanged service.</summary>
+    /// <summary>Authorizes a dry run like the write. Skips unchanged services, which clients do not send.</summary>
     public static void Preview(ManagerContext manager, StateSnapshot state, IEnumerable<Change> changes)
     {
         foreach (var next in changes.Select(change => change.Value).OfType<Service>())
@@ -71,40 +71,41 @@ internal static class ServicePrivileges
     private static ImmutableArray<Change> AdmitWrite(
         ManagerContext manager, StateSnapshot state, Service next, ImmutableArray<Change> changes)
     {
-        var (caller, old) = (manager.Caller, state.Service(next.Id));
-        List<Change> guards = [];
-        if (AccountGuard(state, old, next) is { } accountGuard)
-            guards.Add(accountGuard);
-
-        // Unchecked callers are examined too once access is set up, because their write can give a sharer new access.
-        var isChecked = !caller.Has(SkipChecks);
-        var isUnprivileged = old is null && (isChecked || state.Access is not null)
-            && IsUnprivileged(state, next, manager.TlsPort);
-        if (isChecked && !isUnprivileged)
-        {
-            if (old is not null)
-                RequireControl(manager, state, old);
-            RequireControl(manager, state, next);
-        }
-
-        var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
+        var old = state.Service(next.Id);
+        changes = WithGuard(changes, AccountGuard(state, old, next));
+        var isChecked = !manager.Caller.Has(SkipChecks);
+        var lacked = isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
         var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
-        // A new restriction could prevent an idle job from running, which only its finished tasks show.
-        if (old is not null && (restrictions & lacked & ~old.Spec.Restrictions) != HostRestrictions.None)
-            RequireControl(manager, state, old, withFinishedTasks: true);
-        if (!isUnprivileged && AdmitSharing(manager, state, old, next, lacked) is { } sharingGuard)
-            guards.Add(sharingGuard);
-
-        foreach (var guard in guards)
-            if (!changes.Any(change => change.Table == guard.Table && change.Key == guard.Key))
-                changes = changes.Add(guard);
+        // Once access control is set up, even the write of an unchecked caller must not give a sharer new access.
+        var hasChecks = isChecked || state.Access is not null;
+        if (hasChecks && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
+        {
+            RequireControlOfBoth(manager, state, old, next, imposed: restrictions & lacked);
+            changes = WithGuard(changes, AdmitSharing(manager, state, old, next, lacked));
+        }
         return restrictions == next.Spec.Restrictions
             ? changes
             : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
     }
 
+    private static void RequireControlOfBoth(
+        ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions imposed)
+    {
+        if (old is not null)
+            RequireControl(manager, state, old);
+        RequireControl(manager, state, next);
+        // A new restriction could prevent an idle job from running, which only its finished tasks show.
+        if (old is not null && (imposed & ~old.Spec.Restrictions) != HostRestrictions.None)
+            RequireControl(manager, state, old, withFinishedTasks: true);
+    }
+
+    private static ImmutableArray<Change> WithGuard(ImmutableArray<Change> changes, Change? guard) =>
+        guard is { } added && !changes.Any(change => change.Table == added.Table && change.Key == added.Key)
+            ? changes.Add(added)
+            : changes;
+
     /// <summary>Denies new access to untrusted sharers. No guard can require that a sharer or source is absent, so
-    /// racing writes are serialized by updating one common object. Returns that update; null if unneeded.</summary>
+    /// racing writes are serialized by updating the access settings. Returns that update; null if unneeded.</summary>
     private static Change? AdmitSharing(
         ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions lacked)
     {
@@ -200,8 +201,9 @@ internal static class ServicePrivileges
     /// <summary>A sharer that was admitted while its source had no access would inherit it unchecked.</summary>
     private static void RequireTrustedSharers(Caller caller, StateSnapshot state, Service service)
     {
-        foreach (var sharer in ServiceReach.TransitiveClosure(service, source => ServiceReach.Sharers(state, source)).Skip(1))
-            // A restricted sharer is trusted only if the caller wrote all its revisions.
+        var group = ServiceReach.TransitiveClosure(service, source => ServiceReach.Sharers(state, source));
+        // A restricted sharer is trusted only if the caller wrote all its revisions.
+        foreach (var sharer in group.Skip(1))
             if (ServiceReach.SpecsInUse(state, sharer).Any(spec => spec.Restrictions != HostRestrictions.None)
                 && (ulong)state.RevisionsOf(sharer.Id).Count(stored => stored.Author == caller.Name) != sharer.Revision)
                 throw ApiException.Conflict($"service {sharer.Spec.Name} shares the network or volumes of "

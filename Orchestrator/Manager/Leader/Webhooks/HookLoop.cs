@@ -46,7 +46,7 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
         foreach (var hook in state.Hooks.Values)
         {
             if (hook.Heartbeat is not null || _batches.ContainsKey(hook.Key))
-                continue;
+                continue; // a heartbeat webhook gets no events, and each webhook has one batch in flight
             if (!_workers.TryGetValue(hook.Key, out var worker))
                 _workers[hook.Key] = worker = new WebhookWorker(context);
             if (worker.HasWork(hook, state))

@@ -22,10 +22,8 @@ public sealed record HistoryGap
     [Key(2)] public long Until { get; init; }
 }
 
-/// <summary>
-/// The protocol with which a manager fills gaps in its usage history from another. A tier is one resolution, and a
-/// frame holds the rows of one time step. A response is a sequence of frames, in the file format.
-/// </summary>
+/// <summary>Fills gaps in a manager's usage history from another manager. A tier is one resolution, and a frame holds
+/// the rows of one time step. A response is a sequence of frames, in the file format.</summary>
 internal static class HistoryExchange
 {
     /// <summary>POST, managers only: <see cref="HistoryRequest"/> → frames.</summary>

@@ -65,26 +65,35 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
                 ? new ResticResult { Snapshot = request.Snapshot, Warning = $"no first pass: {CannotReadSafely}" }
                 : throw new ResticException($"{CannotReadSafely}: use --consistency stop, or a dump command");
         var startedAt = time.GetUtcNow();
+        // restic detects changes by timestamps, which a write to a mapped file may not update.
         if (isPrecopy)
             await Task.Run(() => VolumeFiles.Flush(directory), ct).WaitAsync(ct);
         if (request.RereadSince is { } since)
             await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
-        var parent = request.Snapshot.Length > 0 ? $"--parent={request.Snapshot}" : "--force";
         var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
-        var hasFiles = await Task.Run(() => VolumeFiles.HasFiles(directory), ct).WaitAsync(ct);
-        string[] flags = hasFiles ? [parent] : [parent, $"--tag={ResticSnapshot.EmptyTag}"];
-        // The directory is passed by name, because "." would lose its owner and mode.
         var (exit, result) = await SaveAsync(
-            isPrecopy ? PrecopyHost : request.Host,
-            [.. flags, "--", Path.GetFileName(directory)],
+            isPrecopy ? PrecopyHost : request.Host, await SourceArgumentsAsync(directory, ct),
             call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, Vanished = vanished },
             ct);
         // The other possible exit code means an incomplete snapshot, which is acceptable for a precopy.
         if (exit.Code == 0 || isPrecopy)
             return result with { StartedAt = startedAt };
-        if (request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors)
-            return result with { Warning = "some files were deleted while they were backed up" };
-        var error = $"some files could not be read. {exit.Message}";
+        return request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors
+            ? result with { Warning = "some files were deleted while they were backed up" }
+            : await ForgetIncompleteAsync(result, $"some files could not be read. {exit.Message}", ct);
+    }
+
+    /// <summary>The directory is passed by name, because "." would lose its owner and mode.</summary>
+    private async Task<string[]> SourceArgumentsAsync(string directory, CancellationToken ct)
+    {
+        var parent = request.Snapshot.Length > 0 ? $"--parent={request.Snapshot}" : "--force";
+        var hasFiles = await Task.Run(() => VolumeFiles.HasFiles(directory), ct).WaitAsync(ct);
+        string[] flags = hasFiles ? [parent] : [parent, $"--tag={ResticSnapshot.EmptyTag}"];
+        return [.. flags, "--", Path.GetFileName(directory)];
+    }
+
+    private async Task<ResticResult> ForgetIncompleteAsync(ResticResult result, string error, CancellationToken ct)
+    {
         try
         {
             await RunAsync(["forget", result.Snapshot], ct);
@@ -178,10 +187,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         return new ResticResult { Bytes = restic.Meter.BytesDone };
     }
 
-    /// <summary>
-    /// A lock would block the backups for as long as the check takes. Without one, a concurrent prune looks like
-    /// damage, so only a failure is confirmed with a lock.
-    /// </summary>
+    /// <summary>A lock blocks backups, so it only confirms a failure, which a concurrent prune can cause.</summary>
     public async Task<ResticResult> VerifyAsync(CancellationToken ct)
     {
         string[] check = ["check", $"--read-data-subset={request.Subset}"];

@@ -36,7 +36,6 @@ internal sealed class ChangeHints
         _signal.Writer.TryWrite(true);
     }
 
-    /// <summary>Waits for changes, and takes all of them.</summary>
     public async Task<IReadOnlyCollection<RuntimeEvent>> TakeAsync(CancellationToken ct)
     {
         await _signal.Reader.ReadAsync(ct);
