@@ -30,10 +30,8 @@ public sealed class Manifest
     /// <summary>Warnings about the YAML of the files. Only the first object of a read has them.</summary>
     internal ImmutableArray<ComposeProblem> Warnings { get; set; } = [];
 
-    /// <summary>
-    /// YAML that reads back as an equivalent object. A Secret or ConfigMap keeps only its keys, and then stands for
-    /// secrets or configs that exist already.
-    /// </summary>
+    /// <summary>YAML that reads back as an equivalent object. A Secret or ConfigMap keeps only its keys, and then
+    /// stands for existing secrets or configs.</summary>
     public string ToStoredText() =>
         YamlWriter.Write(Kind is "Secret" or "ConfigMap" ? WithoutValues() : Body, escapeDollars: false);
 

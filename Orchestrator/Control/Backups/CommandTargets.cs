@@ -41,10 +41,11 @@ public static class CommandTargets
         var group = ServiceReach.TransitiveClosure(
             service, linked => ServiceReach.Sources(state, linked).Concat(ServiceReach.Sharers(state, linked)));
         var specs = group.SelectMany(linked => ServiceReach.SpecsInUse(state, linked)).ToArray();
-        return specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null))
-            .Concat(group.SelectMany(linked => state.TasksOf(linked.Id).Values)
-                .Where(other => !other.Status.State.IsTerminal())
-                .SelectMany(other => ServiceReach.HostAccessOnNode(state, other)))
-            .Select(need => need.Kind).Concat(specs.Select(spec => state.AccountOf(spec)?.Id).OfType<string>());
+        var specNeeds = specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null));
+        var nodeNeeds = group.SelectMany(linked => state.TasksOf(linked.Id).Values)
+            .Where(other => !other.Status.State.IsTerminal())
+            .SelectMany(other => ServiceReach.HostAccessOnNode(state, other));
+        var accounts = specs.Select(spec => state.AccountOf(spec)?.Id).OfType<string>();
+        return specNeeds.Concat(nodeNeeds).Select(need => need.Kind).Concat(accounts);
     }
 }

@@ -1,12 +1,10 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Keeps a wiped and reinitialized database from being saved as a good backup. Sets the thresholds by which a backup
-/// detects this, from the last backup or restore of the same lineage (the ID of a volume's data). Pure.
-/// </summary>
+/// <summary>Sets the thresholds by which a backup detects a wiped and reinitialized database. They come from the last
+/// backup or restore of the same lineage (the ID of a volume's data). Pure.</summary>
 internal static class DataLossCheck
 {
-    /// <summary>Adds the detection thresholds to a request that reads the volume while its tasks run.</summary>
+    /// <summary>Adds the thresholds to a request that reads the volume while its tasks run.</summary>
     /// <param name="copy">the volume's data on the node that runs the backup</param>
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
@@ -20,13 +18,22 @@ internal static class DataLossCheck
             .MaxBy(past => past.PhaseStartedAt);
         if (last is not { BytesDone: > 0 } || last.Lineage != copy.Lineage)
             return request; // there is no earlier data to compare with
+        return WithSizeCheck(WithAgeCheck(request, run, copy, last), last, isInGroup);
+    }
 
-        // By age: all files are newer than the last run. That is normal after a move, which creates a new copy, and
-        // for a database replica, which may fetch its data from the others.
+    /// <summary>The data counts as wiped if all files are newer than the last run. That is normal, and not checked,
+    /// after a move to a new copy, and for a database replica, which may fetch its data from the others.</summary>
+    private static ResticStreamRequest WithAgeCheck(
+        ResticStreamRequest request, BackupRun run, Volume copy, BackupRun last)
+    {
         var isSameCopy = copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt);
-        if (run.Replica is null && isSameCopy)
-            request = request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) };
+        return run.Replica is null && isSameCopy
+            ? request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) }
+            : request;
+    }
 
+    private static ResticStreamRequest WithSizeCheck(ResticStreamRequest request, BackupRun last, bool isInGroup)
+    {
         // In a group, the data must also have halved: a cache that each start rebuilds would fail all its volumes.
         if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };

@@ -26,8 +26,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
     public IEnumerable<List<Volume>> Groups(DateTimeOffset now)
     {
-        // While a database dump is loaded into its replacement, a copy is stale. Such a copy comes last, because its
-        // task may wait for a volume that is not yet restored.
+        // A locked (Hold) copy is stale while a database dump is loaded into its replacement. Such a copy comes last,
+        // because its task may wait for a volume that is not yet restored.
         var remaining = Copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
             .OrderBy(copy => copy.IsStale).ToList();
         while (remaining is [var first, ..])
@@ -44,12 +44,13 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     {
         var arguments = EngineNames.Arguments(copy.Name);
         if (OpenRestoreOf(state, copy.DisplayName) is not null)
-            return null;
+            return null; // its restore has already begun
         if (copy is { IsPerNode: true, Slots.IsEmpty: true })
             return "each node has its own copy";
         var policy = _catalog.PolicyOf(copy.Namespace, copy.DisplayName);
         if (ReplicaVolumes.MayBeReplica(state, copy))
         {
+            // The volume of a database replica may get its data back from the other replicas instead.
             var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
             return policy is null || copy.IsPerNode || ReplicaVolumes.IsReplicated(state, copy)
                 ? text

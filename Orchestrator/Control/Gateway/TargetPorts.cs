@@ -20,7 +20,8 @@ public static class TargetPorts
     /// <summary>The spec does not determine the port, so nodes must detect it.</summary>
     public static bool NeedsDetection(ServiceSpec spec) => IsNeeded(spec) && Declared(spec) == 0;
 
-    /// <summary>The same for all tasks of one revision.</summary>
+    /// <summary>Nodes detect a port only for diagnosis (Observed), for routing (Reported), or also as a condition for
+    /// a task of an update to count as running (Required). The same for all tasks of one revision.</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision)
     {
         if (service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty)
@@ -80,14 +81,16 @@ public static class TargetPorts
     {
         if (!IsNeeded(service.Spec))
             return 0;
-        if (task.Revision == service.TemplateRevision)
-        {
-            var declared = Declared(service.Spec);
-            if (declared > 0)
-                return declared;
-            return task.Status.Detected is null ? CachedPort(state, service, task.Revision) : Detected(state, task);
-        }
-        // For a task of an older revision, that revision's spec takes precedence over the current one.
+        if (task.Revision != service.TemplateRevision)
+            return OfOutdatedTask(state, service, task);
+        if (Declared(service.Spec) is > 0 and var declared)
+            return declared;
+        return task.Status.Detected is null ? CachedPort(state, service, task.Revision) : Detected(state, task);
+    }
+
+    /// <summary>The task runs an older revision, whose spec takes precedence over the current one.</summary>
+    private static int OfOutdatedTask(StateSnapshot state, Service service, ServiceTask task)
+    {
         var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
         int[] candidates =
         [
@@ -101,9 +104,9 @@ public static class TargetPorts
     /// <returns>overrides for the routes whose current port or TLS setting would be wrong for this task</returns>
     public static ImmutableArray<RouteTarget> TargetsOf(StateSnapshot state, Service service, ServiceTask task)
     {
-        // Former routes, which the service serves until another one is ready, have the ports of an earlier version.
-        if ((task.Revision == service.TemplateRevision && service.FormerRoutes is null)
-            || !GatewayOptions.Domains.IsSet(service.Spec))
+        // FormerRoutes are moving to another service. Until it is ready, they keep the ports of an earlier version.
+        var hasOnlyCurrentPorts = task.Revision == service.TemplateRevision && service.FormerRoutes is null;
+        if (hasOnlyCurrentPorts || !GatewayOptions.Domains.IsSet(service.Spec))
             return [];
         var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
         if (!GatewayOptions.Domains.IsSet(earlier) || ReferenceEquals(earlier, service.Spec))
@@ -141,7 +144,7 @@ public static class TargetPorts
         return named ?? (haveOnePort ? earlier[0] : null);
     }
 
-    /// <summary>Of all running replicas of the revision, so that those seen early in their start agree.</summary>
+    /// <summary>Merged over the revision's running tasks, so that one scanned early agrees with the others.</summary>
     private static IEnumerable<int> ListeningPorts(StateSnapshot state, ServiceTask task) =>
         ListeningByRevision.GetValue(state.TasksOf(task.ServiceId), static tasks => tasks.Values
             .Where(t => t.Status.State == TaskState.Running)

@@ -9,8 +9,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Nodes;
 
 /// <summary>
-/// Decides whether a task must leave a node that is down or drained. "Budget" means disruption budget, like a
-/// PodDisruptionBudget. Tasks of global services and global jobs are pinned to their node, like DaemonSet pods.
+/// Decides whether a task must leave a node that is down or drained. A budget is like a PodDisruptionBudget. Tasks of
+/// global services and global jobs are pinned to their node, like DaemonSet pods. A sharer is a task that uses the
+/// network or volumes of another task, its owner.
 /// </summary>
 public static class NodeFitness
 {
@@ -45,8 +46,8 @@ public static class NodeFitness
     internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
-        // Jobs (Run > 0) never wait.
-        if (task is not { Run: 0, Status.State: TaskState.Running } || !IsDrained(state, task))
+        var isRunningServiceTask = task is { Run: 0, Status.State: TaskState.Running }; // jobs never wait
+        if (!isRunningServiceTask || !IsDrained(state, task))
             return false;
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
         if (deadline is not null && plan.IsDue(deadline.Value))
@@ -57,26 +58,25 @@ public static class NodeFitness
         return IsProtected(state, task) && (IsLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
     }
 
-    /// <summary>
-    /// Whether a drain must not simply stop the task: it or a sharer (a task that uses its network or volumes) restores
-    /// a database dump; or one of them has a budget or database peers, and one has data that keeps it on the node.
-    /// </summary>
+    /// <summary>Whether a drain must not simply stop the task: it or a sharer has a budget or database peers, and one
+    /// of them has data that keeps it on the node. A restore in progress also protects it.</summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
         if (VolumeHolds.RestoredBy(state, task) is not null)
-            return true;
+            return true; // it or a sharer is restoring a database dump
         ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
-        return group.Any(member => AvailabilityGate.HasBudget(state, member) || HasPeers(member))
-            && group.Any(member => VolumeFailover.IsPinnedByData(state, member));
+        var mustStayAvailable = group.Any(member => AvailabilityGate.HasBudget(state, member) || HasPeers(member));
+        return mustStayAvailable && group.Any(member => VolumeFailover.IsPinnedByData(state, member));
 
         bool HasPeers(ServiceTask member) =>
             state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
     }
 
-    /// <summary>A sharer stops together with a protected task, unless that task <see cref="LeavesLast"/>.</summary>
+    /// <summary>A sharer stops together with a protected owner, unless that owner <see cref="LeavesLast"/>.</summary>
     private static bool SharesProtectedTask(StateSnapshot state, ServiceTask task) =>
-        AvailabilityGate.WithOwners(state, task).Skip(1).Any(owner =>
-            !ReservationTable.IsLeaving(owner) && (IsGlobal(task) || !IsGlobal(owner)) && IsProtected(state, owner));
+        AvailabilityGate.WithOwners(state, task).Skip(1) // the first is the task itself
+            .Where(owner => IsGlobal(task) || !IsGlobal(owner)) // a global owner leaves after the other tasks
+            .Any(owner => !ReservationTable.IsLeaving(owner) && IsProtected(state, owner));
 
     /// <summary>The node is removed, or has been down for longer than the rescheduling delay.</summary>
     private static bool IsDueForRescheduling(TaskPlan plan, ServiceTask task)
@@ -90,7 +90,7 @@ public static class NodeFitness
             && plan.IsDue(node.Status.Since + wait);
     }
 
-    /// <summary>The eviction that starts a drain's deadline. A rebalancing's may be old, so it is replaced.</summary>
+    /// <summary>The eviction that starts a drain's deadline. One from rebalancing may be old, and is ignored.</summary>
     public static Eviction? DrainEvictionOf(ServiceTask task) =>
         task.Eviction is { IsRebalancing: true } ? null : task.Eviction;
 
@@ -99,10 +99,8 @@ public static class NodeFitness
         task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
         && !VolumeDrains.KeepsTask(state, node, task);
 
-    /// <summary>
-    /// Whether the task may leave gracefully. The node controller marks it for eviction, which starts the drain
-    /// deadline. In older format versions the task is stopped immediately.
-    /// </summary>
+    /// <summary>The task keeps running until the drain deadline, which starts when the node controller marks it for
+    /// eviction. With a state format before <see cref="Formats.Lifecycle"/>, it stops immediately.</summary>
     private static bool MayLeaveGracefully(TaskPlan plan, ServiceTask task)
     {
         if (LeavesLast(plan.State, task))
@@ -111,7 +109,7 @@ public static class NodeFitness
             || task.Status.State != TaskState.Running)
             return false;
         if (DrainEvictionOf(task) is not { } eviction)
-            return true;
+            return true; // not marked yet
         var deadline = eviction.At + Draining.DeadlineOf(plan.State.Node(task.NodeId!.Value)!);
         return eviction.IsGraceful && !plan.IsDue(deadline);
     }

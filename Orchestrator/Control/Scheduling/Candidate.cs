@@ -51,7 +51,7 @@ internal sealed class Candidate
     /// <summary>Stable across runs.</summary>
     public ulong TieBreaker { get; }
 
-    /// <summary>The limit for new placements. The node may already run more: see <see cref="EvictionLimitOf"/>.</summary>
+    /// <summary>The limit for new placements. The node may run more: see <see cref="EvictionLimitOf"/>.</summary>
     public int MaxTasks { get; }
 
     /// <summary>The limit for evictions. Classic Swarm's label may be stale, and only blocks new tasks.</summary>

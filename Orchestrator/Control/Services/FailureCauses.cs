@@ -34,18 +34,19 @@ public static class FailureCauses
     /// <summary>Failed tasks of the current spec and job run, in slots (replicas) that have not recovered.</summary>
     private static IEnumerable<ServiceTask> OfFailingSlots(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        var upToDate = new UpToDate(state, service);
-        foreach (var task in state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete))
-        {
-            var cause = IsDegraded(task) || HasFailed(state, task) ? task : FailingSlot.Of(state, task, now)?.Failed;
-            // FailingSlot ignores an exit with code 0, so check the predecessor of a task that is being restarted.
-            if (cause is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
-                cause = state.Task(restart.Replaces);
-            if (cause is null || (cause != task && !HasFailed(state, cause)))
-                continue;
-            if (upToDate.Includes(cause) && cause.Run == (service.Job?.Newest?.Number ?? 0))
-                yield return cause;
-        }
+        var (upToDate, currentRun) = (new UpToDate(state, service), service.Job?.Newest?.Number ?? 0);
+        return state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
+            .Select(task => FailedTaskOrPredecessor(state, task, now)).OfType<ServiceTask>()
+            .Where(cause => upToDate.Includes(cause) && cause.Run == currentRun);
+    }
+
+    private static ServiceTask? FailedTaskOrPredecessor(StateSnapshot state, ServiceTask task, DateTimeOffset now)
+    {
+        var cause = IsDegraded(task) || HasFailed(state, task) ? task : FailingSlot.Of(state, task, now)?.Failed;
+        // FailingSlot ignores an exit with code 0, so check the predecessor of a task that is being restarted.
+        if (cause is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
+            cause = state.Task(restart.Replaces);
+        return cause is not null && (cause == task || HasFailed(state, cause)) ? cause : null;
     }
 
     /// <summary>Failed tasks of the latest update or job run, which a task of their revision may not replace.</summary>
@@ -65,7 +66,7 @@ public static class FailureCauses
 
     private static bool HasFailed(StateSnapshot state, ServiceTask task) =>
         task.Status.State is TaskState.Failed or TaskState.Rejected
-        || (task.Status.State == TaskState.Complete
+        || (task.Status.State == TaskState.Complete // exit code 0 is a failure if the task is restarted
             && Restarts.Next(task, Restarts.PolicyFor(state, task)) is not null);
 
     private static IEnumerable<Service> AwaitedServices(StateSnapshot state, Service service) =>

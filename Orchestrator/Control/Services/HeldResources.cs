@@ -18,7 +18,7 @@ internal static class HeldResources
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
         var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && SuccessorFitsNoNode(old)).ToList();
-        // Start-first is overridden only as a last resort.
+        // A start-first update stops an old task early only as a last resort.
         if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
             blocking.RemoveAll(old => !progress.StopsFirst(old));
         // Drops the tasks whose stop would not help, and simulates again without them.
@@ -56,7 +56,7 @@ internal static class HeldResources
         return fitsWithoutOldTasks ? waiting.Select(task => task.SlotKey) : [];
     }
 
-    /// <summary>Unschedulable, in Kubernetes' terms: the scheduler has tried the task, and found no node.</summary>
+    /// <summary>The scheduler has tried the task, and found no node.</summary>
     public static bool FitsNoNode(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 
@@ -81,11 +81,12 @@ internal static class HeldResources
         StateSnapshot state, DateTimeOffset now, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped)
     {
         var ids = waiting.Select(task => task.Id).ToHashSet();
-        var withDependents = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
+        // A task that uses the network or volumes of a stopped task (a sharer) stops with it.
+        var withSharers = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
             .SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task));
-        var otherPending = state.TasksOf(waiting[0].ServiceId).Values
+        var otherPendingOfService = state.TasksOf(waiting[0].ServiceId).Values
             .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id));
-        var shutdowns = withDependents.Concat(otherPending)
+        var shutdowns = withSharers.Concat(otherPendingOfService)
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)
             .Select(task => Change.Update(StopPermit.Retire(task with
             {

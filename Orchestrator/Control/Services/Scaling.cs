@@ -20,11 +20,11 @@ internal static class Scaling
         var slots = plan.Active.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
             Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
-        else if (plan.IsOrdered)
+        else if (plan.IsOrdered) // like a StatefulSet
             ShrinkInOrder(plan, slots, replicas);
         else if (NeedsContiguousSlots(plan, service))
             Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
-        else if (replicas > 0 && slots.Count > replicas && CanaryScaling.Applies(service))
+        else if (replicas > 0 && slots.Count > replicas && CanaryScaling.Applies(service)) // keeps both revisions
             Shrink(plan, CanaryScaling.SlotsToRemove(service, TasksToRemove(slots, slots.Count), replicas));
         else
             Shrink(plan, TasksToRemove(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
@@ -45,18 +45,16 @@ internal static class Scaling
     /// <summary>Removes slots one at a time, highest first. Slots that never started are removed at once.</summary>
     private static void ShrinkInOrder(TaskPlan plan, Dictionary<int, ServiceTask[]> slots, int replicas)
     {
-        var surplus = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
-        Shrink(plan, [.. surplus[true], .. surplus[false].TakeLast(IsRemoving(plan) ? 0 : 1)]);
+        var neverStarted = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
+        Shrink(plan, [.. neverStarted[true], .. neverStarted[false].TakeLast(IsRemoving(plan) ? 0 : 1)]);
     }
 
     /// <summary>The common case: exactly one task per replica, each in its own slot.</summary>
     private static bool IsAtScale(ImmutableArray<ServiceTask> wanted, int replicas) =>
         wanted.Length == replicas && wanted.Select(task => task.Slot).ToHashSet().Count == replicas;
 
-    /// <summary>
-    /// Keeps at most two tasks per slot: one that is being replaced ("leaving"), and one other. Otherwise an update
-    /// that supersedes another could leave three tasks in a slot.
-    /// </summary>
+    /// <summary>Keeps at most two tasks per slot: one that is being replaced ("leaving"), and one other. Otherwise an
+    /// update that supersedes another could leave three.</summary>
     public static void StopDuplicates(TaskPlan plan, UpdateProgress progress)
     {
         foreach (var slot in plan.Active
@@ -72,7 +70,7 @@ internal static class Scaling
     private static void KeepOne(TaskPlan plan, UpdateProgress progress, IEnumerable<ServiceTask> slot)
     {
         var best = slot
-            .OrderByDescending(task => task.Status.State == task.Goal)
+            .OrderByDescending(task => task.Status.State == task.Goal) // Running, or Complete for a job
             .ThenByDescending(task => task.Status.State == TaskState.Running)
             .ThenByDescending(task => task.Status.IsServing)
             .ThenByDescending(progress.IsKnownGood) // has the spec from before an unfinished update
@@ -102,10 +100,8 @@ internal static class Scaling
             plan.TryStop([.. plan.Tasks.Where(t => slots.Contains(t.Slot))], StopCause.ScaleDown, TaskState.Remove);
     }
 
-    /// <summary>
-    /// A primary hands its role over when it stops. It waits until the other removed replicas have ended, so that none
-    /// of them gets the role, and until a remaining replica is ready to take it.
-    /// </summary>
+    /// <summary>A database's primary hands its role over when it stops. It waits until the other removed replicas have
+    /// ended, so that none of them gets the role, and until a remaining replica is ready to take it.</summary>
     private static ServiceTask? PrimaryAwaitingHandover(TaskPlan plan, HashSet<int> slots)
     {
         var primary = plan.Active.FirstOrDefault(task => slots.Contains(task.Slot) && task.Status.IsPrimary
@@ -124,17 +120,14 @@ internal static class Scaling
     private static IEnumerable<ServiceTask> TasksToRemove(Dictionary<int, ServiceTask[]> slots, int count)
     {
         var perNode = new Dictionary<NodeId, int>();
+        // Counts the running slots of each node 1, 2, …, starting with its primary.
+        var nthOnNode = slots.OrderByDescending(slot => HasPrimary(slot.Value)).ThenBy(slot => slot.Key).ToDictionary(
+            slot => slot.Key, slot => RunningOn(slot.Value) is { } node ? CountUp(perNode, node) : int.MaxValue);
         return slots
-            .Select(slot => new { slot.Key, Tasks = slot.Value, Node = RunningOn(slot.Value) })
-            .OrderByDescending(slot => HasPrimary(slot.Tasks)).ThenBy(slot => slot.Key)
-            .Select(slot =>
-                new { slot.Key, slot.Tasks, NthOnNode = slot.Node is { } node ? CountUp(perNode, node) : int.MaxValue })
-            .ToArray()
-            .OrderByDescending(slot => slot.NthOnNode)
-            .ThenBy(slot => HasPrimary(slot.Tasks))
+            .OrderByDescending(slot => nthOnNode[slot.Key])
+            .ThenBy(slot => HasPrimary(slot.Value))
             .ThenByDescending(slot => slot.Key)
-            .Take(count)
-            .SelectMany(slot => slot.Tasks);
+            .Take(count).SelectMany(slot => slot.Value);
     }
 
     private static bool HasPrimary(ServiceTask[] slot) => Array.Exists(slot, task => task.Status.IsPrimary);

@@ -8,10 +8,8 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>
-/// Supervises one plugin with one version of its settings. Starts the process and probes it. Restarts it with backoff
-/// after a failure, and immediately after its files were replaced.
-/// </summary>
+/// <summary>Supervises one plugin with one version of its settings: starts and probes its process. Restarts it with
+/// backoff after a failure, and immediately after its files were replaced.</summary>
 [SupportedOSPlatform("linux")]
 internal sealed partial class PluginRunner : IAsyncDisposable
 {
@@ -61,7 +59,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             if (status.Session is { } session)
                 return await session.CallAsync(call, timeout, ct);
             if (status.Report.Phase == PluginPhase.Installed)
-                return null;
+                return null; // a runner reports Installed (usable, but not running) only after it has stopped
             if (status.Report.Phase != PluginPhase.Starting)
                 throw new PluginUnavailableException(
                     Record.Name, status.Report.Error,
@@ -156,15 +154,8 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             [_directory.ProgramOf(manifest), .. manifest.Command[1..]], _directory.FolderOf(Record.Name), socket);
         var output = _output.CopyAsync(process.Output, redaction, reading.Token);
         var watch = WatchAsync(manifest, fingerprint, connection, watching.Token);
-        await Task.WhenAny(watch, process.Exited);
-        await watching.CancelAsync();
-        await ((Task)watch).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // A request fails a moment before the crash that caused it is reported.
-        if (watch.IsCompletedSuccessfully && await watch is not null)
-            await process.Exited.WaitAsync(TimeSpan.FromMilliseconds(100), _time, ct)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var hasExited = process.Exited.IsCompleted;
-        Publish(PluginPhase.Starting, _status.Report.Error);
+        var hasExited = await WaitForEndAsync(process, watch, watching, ct);
+        Publish(PluginPhase.Starting, _status.Report.Error); // new calls wait for the next process
         await process.StopAsync(_options.StopGrace, _time);
         reading.CancelAfter(_options.StopGrace);
         var lastLine = await output;
@@ -173,6 +164,20 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             ? $"it exited with code {process.ExitCode}"
                 + (lastLine.Length > 0 ? $": {redaction.Redact(lastLine, PluginConnection.MaxErrorLength)}" : "")
             : await watch;
+    }
+
+    /// <returns>true if the process has exited by itself; false if it must be stopped</returns>
+    private async Task<bool> WaitForEndAsync(
+        PluginProcess process, Task<string?> watch, CancellationTokenSource watching, CancellationToken ct)
+    {
+        await Task.WhenAny(watch, process.Exited);
+        await watching.CancelAsync();
+        await ((Task)watch).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A request fails a moment before the crash that caused it is reported.
+        if (watch.IsCompletedSuccessfully && await watch is not null)
+            await process.Exited.WaitAsync(TimeSpan.FromMilliseconds(100), _time, ct)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return process.Exited.IsCompleted;
     }
 
     /// <inheritdoc cref="RunProcessAsync"/>
@@ -196,7 +201,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             if (session.IsHung)
                 return $"it let {PluginSession.MaxFailures} consecutive calls time out";
             if (_time.GetElapsedTime(started) >= _options.StableAfter)
-                (_failures, lastFailure) = (0, "");
+                (_failures, lastFailure) = (0, ""); // resets the backoff
             // Incomplete or removed files do not restart the running process.
             var replacement = _directory.FingerprintOf(manifest) == fingerprint ? null : Inspect();
             if (replacement is { Phase: PluginPhase.Installed })

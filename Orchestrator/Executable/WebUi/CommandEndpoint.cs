@@ -13,10 +13,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>
-/// Runs a CLI command inside the daemon, so that the web UI and a terminal behave alike. The API authorizes each of the
-/// command's requests.
-/// </summary>
+/// <summary>Runs a CLI command in the daemon, so that the web UI and a terminal behave alike. The API authorizes each
+/// of the command's requests.</summary>
 /// <param name="socketPath">this daemon's API socket</param>
 internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
 {

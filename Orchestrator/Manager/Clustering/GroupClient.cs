@@ -13,7 +13,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     /// <summary>Managers contacted per round, so that a chain of leader hints ends.</summary>
     private const int MaxContacted = 32;
 
-    /// <summary>Timeout for one manager. The leader may need four seconds to detect a failed dial-back.</summary>
+    /// <summary>Per manager. The leader may need four seconds to find that it cannot reach a joining member.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(6);
 
     private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2));

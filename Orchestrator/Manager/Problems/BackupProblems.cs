@@ -23,10 +23,11 @@ internal static class BackupProblems
     private static Problem? OfRestore(BackupRun[] runs, DateTimeOffset now)
     {
         // A successful restore resolves earlier failures, as does a backup in which the user accepts the current data.
-        // One that fails in its preparation was only rejected. Of volumes restored together, only the first counts.
         var unresolved = runs.Reverse()
-            .TakeWhile(run => run.Phase != BackupPhase.Succeeded || !(run.IsRestore || run.AcceptsData))
-            .Where(run => run is { IsFirst: true, FailedIn: > BackupPhase.Preparing }).ToList();
+            .TakeWhile(run => !(run.Phase == BackupPhase.Succeeded && (run.IsRestore || run.AcceptsData)))
+            .Where(run => run.IsFirst) // volumes that are restored together count once
+            .Where(run => run.FailedIn > BackupPhase.Preparing) // a run that fails in preparation was only rejected
+            .ToList();
         // A failed import into the running database has changed its data, so that problem does not expire.
         var partial = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsNewCopy: false });
         var failed = partial ?? unresolved.Find(

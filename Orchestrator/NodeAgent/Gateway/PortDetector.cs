@@ -44,11 +44,11 @@ internal static class PortDetector
 
     /// <summary>The ports that receive the proxy's requests, if they are known before the task listens.</summary>
     public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running) =>
-        task.Assignment.HttpPorts
-            .Append(task.Assignment.PortDetection != PortDetection.Observed && IsScanning(task)
-                ? ExposedPort(running)
-                : 0)
+        task.Assignment.HttpPorts.Append(InfersPort(task) ? ExposedPort(running) : 0)
             .Where(port => port > 0).Select(port => (uint)port);
+
+    private static bool InfersPort(TaskRecord task) =>
+        task.Assignment.PortDetection != PortDetection.Observed && IsScanning(task);
 
     /// <summary>Adds the detected ports to the status, and keeps the task Starting while its port is unclear.</summary>
     public static TaskStatus Apply(TaskRecord task, ContainerObservation running, TaskStatus status, DateTimeOffset now)
@@ -62,19 +62,20 @@ internal static class PortDetector
         {
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
         };
-        var isAwaited = exposed == 0 && AwaitsPort(mode, listening, AgeOf(task, running, now));
+        var awaitsPort = exposed == 0 && AwaitsPort(mode, listening, AgeOf(task, running, now));
         var becomesRunning = status.State == TaskState.Running && previous.State < TaskState.Running;
-        return !isAwaited || !becomesRunning
-            ? status
-            : status with
-            {
-                State = TaskState.Starting,
-                Timestamp = previous.Timestamp,
-                Message = "waiting for the task to listen on one port for its domains",
-                Error = listening.IsEmpty ? status.Error : DetectedPorts.Ambiguity(listening),
-                StoredDetails = listening.IsEmpty ? status.StoredDetails : null,
-            };
+        return awaitsPort && becomesRunning ? KeepStarting(status, previous, listening) : status;
     }
+
+    private static TaskStatus KeepStarting(TaskStatus status, TaskStatus previous, ImmutableArray<int> listening) =>
+        status with
+        {
+            State = TaskState.Starting,
+            Timestamp = previous.Timestamp,
+            Message = "waiting for the task to listen on one port for its domains",
+            Error = listening.IsEmpty ? status.Error : DetectedPorts.Ambiguity(listening),
+            StoredDetails = listening.IsEmpty ? status.StoredDetails : null,
+        };
 
     /// <returns>null if no further scan is needed</returns>
     public static Step? NextScan(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
@@ -85,7 +86,7 @@ internal static class PortDetector
         {
             null => TimeSpan.FromTicks( // no port yet: backs off to a tenth of the container's age
                 Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinPause.Ticks, MaxPause.Ticks)),
-            { ChangedAt: null } => MaxPause,
+            { ChangedAt: null } => MaxPause, // the ports are stable
             _ => StableTime,
         };
         return seen.ProbedAt is { } last && last <= now && now < last + pause
@@ -98,23 +99,23 @@ internal static class PortDetector
         ImmutableArray<int> listening =
             [.. ports.Select(port => (int)port).Distinct().Order().Take(DetectedPorts.MaxListening)];
         var (before, at) = (view.Task.Scan, call.At);
-        var scan = before switch
-        {
-            null => listening.IsEmpty
-                ? null
-                : new() { Listening = listening, ChangedAt = at, WatchUntil = at + WatchTime },
-            // A program that restarts its server has no port for a moment.
-            _ when !listening.IsEmpty && !listening.SequenceEqual(before.Listening) =>
-                before with { Listening = listening, ChangedAt = at },
-            { ChangedAt: { } changed } when changed <= at && at < changed + StableTime => before,
-            _ => before with { ChangedAt = null },
-        };
+        var scan = Debounce(before, listening, at);
         if (at >= scan?.WatchUntil)
-            scan = scan with { ChangedAt = null, WatchUntil = null };
+            scan = scan with { ChangedAt = null, WatchUntil = null }; // this was the last scan
         return new TaskAndContainer(
             scan == before ? view.Task : view.Task with { Scan = scan },
             view.Seen is InspectResult.Seen seen ? seen with { ProbedAt = at } : view.Seen);
     }
+
+    /// <summary>An empty result is no change: a program that restarts its server has no port for a moment.</summary>
+    private static PortScan? Debounce(PortScan? before, ImmutableArray<int> ports, DateTimeOffset at) => before switch
+    {
+        null => ports.IsEmpty ? null : new() { Listening = ports, ChangedAt = at, WatchUntil = at + WatchTime },
+        _ when !ports.IsEmpty && !ports.SequenceEqual(before.Listening) =>
+            before with { Listening = ports, ChangedAt = at },
+        { ChangedAt: { } changed } when changed <= at && at < changed + StableTime => before, // not stable yet
+        _ => before with { ChangedAt = null },
+    };
 
     private static bool AwaitsPort(PortDetection mode, ImmutableArray<int> listening, TimeSpan age) => mode switch
     {

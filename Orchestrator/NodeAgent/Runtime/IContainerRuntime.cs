@@ -16,10 +16,8 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <exception cref="RuntimeException">Unavailable: the engine does not respond</exception>
     Task<NodeDescription> DescribeAsync(CancellationToken ct);
 
-    /// <summary>
-    /// Pulls the image according to <see cref="RuntimeTask.Pull"/>, and creates the volumes and the container without
-    /// starting it. Returns the container ID.
-    /// </summary>
+    /// <summary>Pulls the image according to <see cref="RuntimeTask.Pull"/>, and creates the volumes and the container
+    /// without starting it. Returns the container ID.</summary>
     /// <exception cref="RuntimeException">Pending: a task whose network or volumes it shares is not running</exception>
     Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct);
 
@@ -44,20 +42,16 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <summary>Null if there is no such container.</summary>
     Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct);
 
-    /// <summary>
-    /// Lists all containers of this cluster's tasks, running or not. Running ones may lack the PID and timestamps;
-    /// use <see cref="InspectAsync"/> for those.
-    /// </summary>
+    /// <summary>Lists all containers of this cluster's tasks, running or not. Running ones may lack the PID and
+    /// timestamps; use <see cref="InspectAsync"/> for those.</summary>
     Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct);
 
     /// <summary>The containers of one task, each as <see cref="InspectAsync"/> returns it.</summary>
     async Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct) =>
         [.. (await ListAsync(ct)).Where(container => container.TaskId == task)];
 
-    /// <summary>
-    /// Streams hints about which containers to inspect. Hints are coalesced and may be spurious. Reconnects without
-    /// losing a change, and ends only on cancellation.
-    /// </summary>
+    /// <summary>Streams hints, coalesced and possibly spurious, about which containers to inspect. Reconnects without
+    /// losing a change, and ends only on cancellation.</summary>
     IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct);
 
     /// <summary>Streams log lines in order. Ends at the log's end, or with the container when following.</summary>

@@ -27,9 +27,8 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
         MemberId From, MemberId To, ulong Term, LogPosition Previous, ImmutableArray<LogEntry> Entries, ulong Commit,
         ulong ReadRound) : Message(From, To, Term)
     {
-        /// <summary>
-        /// The index that the receiver acknowledged as durable in this term. A shorter log means that it lost data.
-        /// </summary>
+        /// <summary>The index that the receiver acknowledged as durable in this term. If its log is shorter, it has
+        /// lost data.</summary>
         public ulong Acknowledged { get; init; }
     }
 

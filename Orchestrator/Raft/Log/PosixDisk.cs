@@ -4,7 +4,6 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The real disk.</summary>
 public sealed class PosixDisk : ILogDisk
 {
     private const int OwnerOnly = 0x180; // rw-------

@@ -2,7 +2,6 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>Limits and timeouts of the peer transport.</summary>
 public sealed record PeerOptions
 {
     /// <summary>The queue capacity per peer.</summary>

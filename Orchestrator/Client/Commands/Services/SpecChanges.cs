@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Scheduling;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Formats spec changes, one per line.</summary>
 internal static class SpecChanges
 {
     private const int MaxValueLength = 60;

@@ -46,8 +46,9 @@ internal sealed class RebalancingRun
         _table.Loads.Activate(_colocation.Placed);
         foreach (var task in _state.Unscoped.Tasks.Values)
         {
-            if (task is { Desired: <= TaskState.Complete, Eviction: null } || !task.Status.State.HoldsResources()
-                || task.NodeId is not { } node || _table.Find(node.Value) is not { } source)
+            var isLeaving = task is not { Desired: <= TaskState.Complete, Eviction: null }
+                && task.Status.State.HoldsResources();
+            if (!isLeaving || task.NodeId is not { } node || _table.Find(node.Value) is not { } source)
                 continue;
             var load = LoadOf([task]);
             source.Load!.Baseline -= load.Freed;
@@ -88,6 +89,7 @@ internal sealed class RebalancingRun
         return null;
     }
 
+    /// <summary>Never a database's primary. <c>StaysUntil</c> is the cool-down after an abandoned move.</summary>
     public bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
         && task.Status is { State: TaskState.Running, IsPrimary: false } && !_moved.Contains(task.Key)
         && (_scope.IncludesAbandoned || task.StaysUntil is not { } until || until <= _now)
@@ -121,7 +123,7 @@ internal sealed class RebalancingRun
         return new(freed, added);
     }
 
-    /// <summary>By the service's tasks in each spread preference's group, then on the node, then by rank.</summary>
+    /// <summary>By the service's tasks in each topology domain (such as a zone), then on the node, then rank.</summary>
     private Candidate[] FullestFirst(IEnumerable<string> nodes, GroupNodes group)
     {
         var branches = new BranchCounts(group, _pools.For(group));
@@ -142,22 +144,23 @@ internal sealed class RebalancingRun
         var load = TakeOffNode(request, task, source);
         var group = ReadGroup(request, source);
         var target = PlaceReplacement(group, source);
-        var grant = group.LastGrant;
-        string? reason = null;
-        var dependsOnLoad = false;
-        if (target is not null && target != source)
-        {
-            Refresh(target);
-            group = ReadGroup(request, source);
-            reason = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
-                isShared: _state.SharersOf(task.Id).Count > 0,
-                byLoad: request.Demand is null ? null : ByLoad);
-        }
+        var move = target is null || target == source
+            ? null
+            : MoveIfBetter(request, task, source, target, group.LastGrant, load, isOverloaded);
         Refresh(source);
         // A nominated node is reserved for a pending task, so the replacement might return to its source.
-        return reason is null || _nominated.Contains(target!.Node.Id)
-            ? null
-            : new FoundMove(target, grant, reason, load, dependsOnLoad);
+        return move is null || _nominated.Contains(move.Target.Node.Id) ? null : move;
+    }
+
+    private FoundMove? MoveIfBetter(
+        SchedulingRequest request, ServiceTask task, Candidate source, Candidate target, TaskGrant? grant,
+        LoadMove load, bool isOverloaded)
+    {
+        Refresh(target); // undoes the trial placement, so that both nodes are compared without the task
+        var (group, dependsOnLoad) = (ReadGroup(request, source), false);
+        var reason = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
+            isShared: _state.SharersOf(task.Id).Count > 0, byLoad: request.Demand is null ? null : ByLoad);
+        return reason is null ? null : new FoundMove(target, grant, reason, load, dependsOnLoad);
 
         string? ByLoad()
         {
@@ -178,7 +181,7 @@ internal sealed class RebalancingRun
             source.Load!.Used -= load.Freed;
         }
         source.Usage = source.Usage.WithTask(request.Spec, task, -1);
-        _table.Journal.Add(source.Index);
+        _table.Journal.Add(source.Index); // makes the cached node rankings (_pools) update this node
         return load;
     }
 

@@ -21,8 +21,8 @@ public static class Downsampling
         foreach (var last in frames[^1])
         {
             if (last.Key == HistoryRow.MarkKeyOf(last.Key))
-                continue;
-            for (var key = last.Key; key - last.Key <= 1; key++)
+                continue; // marks are merged together with their usage row
+            for (var key = last.Key; key - last.Key <= 1; key++) // the usage key, then the key of its marks
             {
                 var count = 0;
                 for (var i = 0; i < frames.Length; i++)

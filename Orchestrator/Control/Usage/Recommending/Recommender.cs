@@ -27,10 +27,8 @@ public sealed record TaskSizing(ResourceSetting Cpu, ResourceSetting Memory)
 /// <param name="Notes">sentences that explain deviations from the usual rules</param>
 public sealed record Recommendation(TaskSizing? Proposed, bool IsProvisional, ImmutableArray<string> Notes);
 
-/// <summary>
-/// Proposes a task's reservations and limits. The percentile, the margin and the increase after an OOM kill are the
-/// defaults of Kubernetes' Vertical Pod Autoscaler.
-/// </summary>
+/// <summary>Proposes a task's reservations and limits. The percentile, margin and increase after an OOM kill are the
+/// defaults of Kubernetes' Vertical Pod Autoscaler.</summary>
 public static class Recommender
 {
     private const double Margin = 1.15;
@@ -112,10 +110,8 @@ public static class Recommender
             RoundUp(Math.Max(peak * LimitMargin, peak + MinHeadroom), Mebibyte));
     }
 
-    /// <summary>
-    /// Preserves the base of an autoscaling percentage: the reservation, or without one the limit. A higher limit
-    /// therefore turns the old limit into a reservation.
-    /// </summary>
+    /// <summary>Keeps the base of an autoscaling percentage: the reservation, or without one the limit. A higher limit
+    /// therefore turns the old limit into a reservation.</summary>
     private static ResourceSetting KeepingBase(ResourceSetting current, ResourceSetting proposed)
     {
         if (current.Reservation > 0)

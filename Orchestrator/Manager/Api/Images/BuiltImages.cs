@@ -13,7 +13,7 @@ internal static class BuiltImages
 {
     private static readonly Permission PushAny = new(Verb.Create, "image");
 
-    /// <summary>Authorizes a push. Without the cluster-wide permission, only <see cref="PrivateImages"/>.</summary>
+    /// <summary>A caller without the cluster-wide permission may push only its namespace's private images.</summary>
     public static void RequirePush(ManagerContext manager, ImageName image)
     {
         if (manager.Caller.Has(PushAny))

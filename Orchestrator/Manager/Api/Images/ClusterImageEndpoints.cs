@@ -68,6 +68,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         return Respond.JsonAsync(http, images, ClusterImageJson.Wire.IReadOnlyListPushedImageDto);
     }
 
+    /// <summary>The first step of a push: finds the layers that each node already has.</summary>
     private async Task PlanAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);

@@ -6,7 +6,8 @@ using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>Metrics of the queues. There are none on a worker, or while no namespace has queue settings.</summary>
+/// <summary>Metrics of the fair-share scheduling queues, one per namespace. There are none on a worker, or while no
+/// namespace has queue settings.</summary>
 internal static class QueueGauges
 {
     public static void AddTo(Meter meter, ApiContext context)

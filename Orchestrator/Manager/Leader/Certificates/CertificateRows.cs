@@ -38,19 +38,19 @@ internal static class CertificateRows
                 Order = null,
             };
         if (row.Source != demand.Source)
-            row = row with
-            {
-                Source = demand.Source,
-                IsRenewalRequested = false,
-                // Removing and creating a service does not end a backoff.
-                Failure = (row.Source, demand.Source) is (CertificateSource.None, CertificateSource.Acme)
-                    ? row.Failure
-                    : null,
-            };
+            row = WithSource(row, demand.Source);
         if (demand.Custom is { } custom)
             return custom.Certificate is null ? Blocked(row, custom.Problem!, now) : Issued(row, custom.Certificate);
         return demand.Source == CertificateSource.Acme ? ReconcileAcme(row, settings, now) : row;
     }
+
+    /// <summary>Clears the failure, unless an unused host needs ACME: recreating a service keeps its backoff.</summary>
+    private static DomainCertificate WithSource(DomainCertificate row, CertificateSource source) => row with
+    {
+        Source = source,
+        IsRenewalRequested = false,
+        Failure = (row.Source, source) is (CertificateSource.None, CertificateSource.Acme) ? row.Failure : null,
+    };
 
     private static DomainCertificate ReconcileAcme(DomainCertificate row, AcmeSettings settings, DateTimeOffset now)
     {
@@ -97,22 +97,14 @@ internal static class CertificateRows
     public static IEnumerable<DateTimeOffset> RecentAttempts(DomainCertificate row, DateTimeOffset now) =>
         row.Attempts.Where(at => at + AttemptWindow > now);
 
-    /// <summary>Records a failed order. The retry delay is the backoff, shortened if the error is transient or the
-    /// certificate expires soon. A rate limit of the CA overrides both.</summary>
+    /// <summary>Records a failed order. The retry waits for both the backoff and the CA's rate limit.</summary>
     /// <param name="hint">why the leader cannot fetch the challenge; null if it can</param>
     public static DomainCertificate Failed(
         DomainCertificate row, AcmeException error, string? hint, AcmeSettings settings, DateTimeOffset now)
     {
+        // A change of the settings restarts the backoff.
         var count = (row.Failure?.SettingsVersion == settings.Meta.Version ? row.Failure.Count : 0) + 1;
-        var retryAfter = error.RetryAfter ?? TimeSpan.Zero;
-        var delay = TimeSpan.FromMinutes(BackoffMinutes[Math.Min(count, BackoffMinutes.Length) - 1]);
-        delay = Max(delay, Min(retryAfter, MaxCappedBackoff));
-        if (error is { IsTransient: true, IsRateLimit: false })
-            delay = Min(delay, MaxCappedBackoff);
-        // A certificate that is about to expire gets several more attempts.
-        if (row.Current?.NotAfter - now is { } left && left > -UrgentAfterExpiry)
-            delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, MinCappedBackoff) : MaxCappedBackoff);
-        var rateLimitDelay = error.IsRateLimit ? Min(retryAfter, MaxRateLimit) : TimeSpan.Zero;
+        var rateLimitDelay = error.IsRateLimit ? Min(error.RetryAfter ?? TimeSpan.Zero, MaxRateLimit) : TimeSpan.Zero;
         return row with
         {
             Order = error.IsTransient && row.Order is { Failures: < MaxOrderFailures - 1 } order
@@ -123,12 +115,24 @@ internal static class CertificateRows
                 Error = hint is null ? error.Message : $"{hint}; {error.Message}",
                 At = now,
                 Count = count,
-                RetryAt = now + Max(delay, rateLimitDelay),
+                RetryAt = now + Max(BackoffDelay(count, error, row.Current?.NotAfter - now), rateLimitDelay),
                 IsRateLimited = rateLimitDelay > TimeSpan.Zero,
                 IsUnreachable = hint is not null,
                 SettingsVersion = settings.Meta.Version,
             },
         };
+    }
+
+    /// <summary>Shortened for a transient error, and to allow several attempts before a certificate expires.</summary>
+    private static TimeSpan BackoffDelay(int failures, AcmeException error, TimeSpan? timeToExpiry)
+    {
+        var delay = TimeSpan.FromMinutes(BackoffMinutes[Math.Min(failures, BackoffMinutes.Length) - 1]);
+        delay = Max(delay, Min(error.RetryAfter ?? TimeSpan.Zero, MaxCappedBackoff));
+        if (error is { IsTransient: true, IsRateLimit: false })
+            delay = Min(delay, MaxCappedBackoff);
+        if (timeToExpiry is { } left && left > -UrgentAfterExpiry)
+            delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, MinCappedBackoff) : MaxCappedBackoff);
+        return delay;
     }
 
     /// <summary>Reports the namespace's limit, and keeps the last error and the count for the backoff.</summary>

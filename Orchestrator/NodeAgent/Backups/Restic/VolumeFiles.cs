@@ -61,8 +61,8 @@ internal static class VolumeFiles
     /// Detects a wiped volume: all files, and at least one directory, were created after the given time. A mail or job
     /// queue also replaces its files, but keeps its directories. False on a file system without creation times.
     /// </summary>
-    /// <param name="byteLimit">the result is false if the files have at least this many bytes</param>
-    /// <param name="minBytes">below this size, any number of new files suffices</param>
+    /// <param name="byteLimit">files of at least this total size do not count as wiped</param>
+    /// <param name="minBytes">below this total size, one new file suffices, even without a new directory</param>
     public static bool WasRecreated(
         string directory, DateTimeOffset since, long byteLimit, long minBytes, CancellationToken ct)
     {
@@ -83,7 +83,8 @@ internal static class VolumeFiles
             else
                 return false;
         }
-        return (files > 0 && bytes < minBytes) || (hasNewDirectory && files >= MinRecreatedFiles && bytes < byteLimit);
+        var hasShrunk = files > 0 && bytes < minBytes;
+        return hasShrunk || (hasNewDirectory && files >= MinRecreatedFiles && bytes < byteLimit);
     }
 
     /// <summary>Replaces an empty directory atomically and durably, so a directory with entries is complete.</summary>

@@ -2,10 +2,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>
-/// Enables IP forwarding without turning the host into a router. An address family that was forwarded already is left
-/// alone. For any other, a filter is installed first.
-/// </summary>
+/// <summary>Enables IP forwarding without turning the host into a router. An address family that is already forwarded
+/// is left alone; any other first gets a filter.</summary>
 /// <remarks>
 /// The nftables filter is saved in a file on tmpfs, which lasts until a reboot, like the sysctl. The file tells a
 /// restarted daemon that swarmnet enabled forwarding, not the host's administrator.
@@ -47,9 +45,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
         }
     }
 
-    /// <summary>
-    /// Disables the forwarding that swarmnet enabled. If others may rely on it by now, it stays, with the filter.
-    /// </summary>
+    /// <summary>Disables the forwarding that swarmnet enabled, and its filter, unless others may rely on it.</summary>
     internal async Task RestoreAsync(CancellationToken ct)
     {
         foreach (var family in Families.Where(family => File.Exists(FileOf(family))))
@@ -101,6 +97,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
             "ct state established,related", "ct status dnat", "oifname \"sn0\"", // sn0 is swarmnet's device
             .. routing.Append("sn0").Select(device => $"iifname \"{device}\""),
             .. lanBridges.Select(bridge => $"iifname \"{bridge}\" oifname \"{bridge}\""),
+            // Any bridge but a LAN bridge (meta iifkind, meta oifkind) is taken to belong to containers or VMs.
             .. (family == Ipv6 ? (string[])["iif", "oif"] : ["iif"]).Select(side => $"meta {side}kind \"bridge\""
                 + string.Concat(lanBridges.Select(bridge => $" {side}name != \"{bridge}\""))),
         ];

@@ -4,11 +4,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>The nftables table that enforces the allow-lists of local tasks (interfaces <c>t*</c>). Pure.</summary>
-/// <remarks>
-/// Rules never change while they exist; only set elements do. A packet that is in a chain while its rules are replaced
-/// could miss an allowed caller, and the refusal would reset a valid connection.
-/// </remarks>
+/// <summary>The nftables table for the allow-lists (NetworkPolicy ingress) of local tasks (interfaces <c>t*</c>). Only
+/// set elements change, never existing rules: a packet that is in a chain while its rules are replaced could miss an
+/// allowed caller, and the refusal would reset a valid connection. Pure.</summary>
 /// <param name="Services">ids of the services that have a chain</param>
 internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleElement> Elements)
 {
@@ -48,6 +46,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
 
         """;
 
+    /// <summary>A service's sets: callers allowed on any port, callers allowed on one, and ports open to all.</summary>
     private static readonly ImmutableArray<string> SetKinds = ["any4", "any6", "port4", "port6", "open"];
 
     internal static CallerFilter Of(NetworkView view, ImmutableArray<PolicedTask> tasks)
@@ -62,21 +61,24 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
         foreach (var address in addresses.SelectMany(all => all))
             filter.Add("known", "", address, $"{address}");
         foreach (var callees in guarded)
-        {
-            var id = callees.Key.Value;
-            filter.Services.Add(id);
-            foreach (var address in callees.SelectMany(task => task.Addresses))
-                filter.Add("guarded", "", address, $"{address}", $"goto to_{id}");
-            foreach (var port in callees.First().Policy.OpenPorts)
-                filter.Elements.Add(new RuleElement($"{Table} open_{id}", $"{port}", ""));
-            foreach (var caller in callees.First().Policy.AllowFrom)
-                foreach (var address in addresses[caller.Service])
-                    if (caller.Port == 0)
-                        filter.Add("any", $"_{id}", address, $"{address}");
-                    else
-                        filter.Add("port", $"_{id}", address, $"{address} . {caller.Port}");
-        }
+            filter.AddService(callees.Key.Value, [.. callees], addresses);
         return filter;
+    }
+
+    /// <param name="callees">the service's local tasks</param>
+    private void AddService(string id, PolicedTask[] callees, ILookup<ServiceId, IPAddress> addresses)
+    {
+        Services.Add(id);
+        foreach (var address in callees.SelectMany(task => task.Addresses))
+            Add("guarded", "", address, $"{address}", $"goto to_{id}");
+        foreach (var port in callees[0].Policy.OpenPorts)
+            Elements.Add(new RuleElement($"{Table} open_{id}", $"{port}", ""));
+        foreach (var caller in callees[0].Policy.AllowFrom)
+            foreach (var address in addresses[caller.Service])
+                if (caller.Port == 0)
+                    Add("any", $"_{id}", address, $"{address}");
+                else
+                    Add("port", $"_{id}", address, $"{address} . {caller.Port}");
     }
 
     /// <returns>one transaction for <c>nft -f</c>; empty if nothing changes</returns>
@@ -90,7 +92,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
         foreach (var id in Services.Except(services))
             text.Append(ChainOf(id));
 
-        // The sets of a former chain are deleted with their elements, which packets in that chain still need.
+        // The sets of a removed chain are deleted with their elements, which packets in that chain still need.
         var former = services.Except(Services).ToArray();
         var formerSets = former.SelectMany(SetsOf).ToHashSet();
         RouterChange.AddElements(

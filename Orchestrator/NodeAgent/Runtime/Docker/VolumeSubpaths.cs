@@ -8,10 +8,8 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// Docker Engine before 26 has no subpaths, and a plain bind mount would follow a symlink that a task has planted. So
 /// they are emulated: this class opens each subpath and bind-mounts the open handle (a pin), which the engine mounts.
 /// </summary>
-/// <param name="root">
-/// holds a record file per container ID, and a tmpfs with the pins per container name. Pins expose the data of
-/// volumes: nothing here may ever be deleted recursively
-/// </param>
+/// <param name="root">holds a record file per container ID, and a tmpfs with the pins per container name. Pins expose
+/// the data of volumes: nothing here may ever be deleted recursively</param>
 internal sealed class VolumeSubpaths(string root)
 {
     private const UnixFileMode TraverseOnly = (UnixFileMode)0b111_001_001;
@@ -25,7 +23,7 @@ internal sealed class VolumeSubpaths(string root)
     public string PinsOf(string containerName) => Path.Combine(root, containerName);
 
     /// <summary>Creates a container, and records its subpaths.</summary>
-    /// <param name="isEmulated">see <see cref="SubpathMounts"/></param>
+    /// <param name="isEmulated">the engine lacks subpaths; otherwise the path of the pins is empty</param>
     /// <exception cref="RuntimeException">Rejected: the subpaths cannot be emulated</exception>
     public async Task<string> CreateAsync(
         RuntimeTask task, ImmutableArray<HostVolume> volumes, bool isEmulated, Func<Task<string>> create)
@@ -36,7 +34,7 @@ internal sealed class VolumeSubpaths(string root)
             throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {other.Target}: before Docker Engine 26, "
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
         if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
-            return await create();
+            return await create(); // no subpaths, or the daemon cannot access them and leaves them to the engine
         var pins = isEmulated ? PinsOf(task.Name) : "";
         try
         {
@@ -89,10 +87,8 @@ internal sealed class VolumeSubpaths(string root)
             ? FieldFile.Load(path)
             : null;
 
-    /// <summary>
-    /// The engine requires the source of a bind mount to exist. An engine that cannot see this tmpfs could not see the
-    /// pins either, and then refuses the container instead of giving it an empty directory.
-    /// </summary>
+    /// <summary>The source of a bind mount must exist. An engine that cannot see this tmpfs could not see the pins
+    /// either, and then refuses the container instead of giving it an empty directory.</summary>
     private void CreatePlaceholders(string pins, int count)
     {
         Directory.CreateDirectory(root, TraverseOnly);
@@ -109,7 +105,7 @@ internal sealed class VolumeSubpaths(string root)
     private void Record(string containerId, string pins, HostVolume[] volumes)
     {
         for (var index = 0; pins.Length > 0 && index < volumes.Length; index++)
-            Directory.Delete($"{pins}/{index}");
+            Directory.Delete($"{pins}/{index}"); // the placeholder: Prepare creates the real pin
         var record = new FieldFile();
         record.Add("pins", pins);
         record.AddAll("volume", volumes.Select(volume => volume.Directory));

@@ -35,7 +35,7 @@ internal sealed record OldSwarm
 
     public IReadOnlyList<string> PluginServices { get; init; } = [];
 
-    /// <summary>Names of the services that read secrets for an earlier command.</summary>
+    /// <summary>Names of the helper services that an earlier command created to read secrets.</summary>
     public IReadOnlyList<string> SecretReaders { get; init; } = [];
 
     public NodeDto? Node(string? id) => Nodes.FirstOrDefault(node => node.Id == id);
@@ -49,15 +49,16 @@ internal sealed record OldSwarm
 
     /// <summary>The newest task of each slot, or of each node, that has a live container.</summary>
     public IReadOnlyList<TaskDto> RunningOf(OldService service) =>
-    [
-        .. Newest(service, task => task is { DesiredState: "running", Status.State: "starting" or "running" }),
-    ];
+        [.. Newest(service, task => task is { DesiredState: "running", Status.State: "starting" or "running" })];
 
     /// <summary>A job, or a one-time service that has succeeded. Any update would run it again.</summary>
-    public bool IsJob(OldService service) => service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
-        || (service is { Record: null, Replicas: not 0, Spec.TaskTemplate.RestartPolicy.Condition: not (null or "any") }
-            && Newest(service, _ => true).ToList() is [_, ..] last
-            && last.TrueForAll(task => task.Status.State == "complete"));
+    public bool IsJob(OldService service) =>
+        service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null } || HasRunToCompletion(service);
+
+    private bool HasRunToCompletion(OldService service) =>
+        service is { Record: null, Replicas: not 0, Spec.TaskTemplate.RestartPolicy.Condition: not (null or "any") }
+        && Newest(service, _ => true).ToList() is [_, ..] last
+        && last.TrueForAll(task => task.Status.State == "complete");
 
     public IEnumerable<TaskDto> Newest(OldService service, Func<TaskDto, bool> matches) => TasksOf(service)
         .Where(matches).OrderBy(task => task.Slot).ThenByDescending(task => task.CreatedAt)

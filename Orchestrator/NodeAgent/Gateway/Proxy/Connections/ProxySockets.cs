@@ -5,7 +5,6 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
-/// <summary>The proxy's sockets, with the Linux options that they need.</summary>
 internal static class ProxySockets
 {
     private const int IpLevel = 0;
