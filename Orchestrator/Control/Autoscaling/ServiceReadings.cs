@@ -52,23 +52,27 @@ public static class ServiceReadings
         MetricTarget target, IEnumerable<IEnumerable<ServiceTask>> slots, StateSnapshot state, Service service,
         UsageSnapshot usage, DateTimeOffset now)
     {
-        var isCpu = target.Metric == AutoscaleMetric.Cpu;
         var (total, measured, missing) = (0.0, 0, 0);
         foreach (var slot in slots)
         {
-            var counted = slot.Where(task => !isCpu || !IsStarting(task, usage.Of(task), usage, now)).ToArray();
-            var loads = counted.Select(LoadOf).OfType<double>().ToArray();
-            // Two tasks of a slot share its work, but each needs its own memory.
-            if (loads.Length > 0)
-                (total, measured) = (total + (isCpu ? loads.Sum() : loads.Max()), measured + 1);
-            else if (counted.Length > 0)
-                missing++;
+            var (load, lacksSample) = ((double?)null, false);
+            foreach (var task in slot)
+            {
+                var sample = usage.Of(task);
+                if (target.Metric == AutoscaleMetric.Cpu && IsStarting(task, sample, usage, now))
+                    continue;
+                if (sample is null)
+                    lacksSample = true;
+                // Two tasks of a slot share its work, but each needs its own memory.
+                else if (target.Metric == AutoscaleMetric.Cpu)
+                    load = (load ?? 0) + InUnitOf(target, state, service, task, sample.Value.Rates.Cpu);
+                else
+                    load = Math.Max(load ?? 0, InUnitOf(target, state, service, task, sample.Value.Rates.Memory));
+            }
+            (total, measured) = (total + (load ?? 0), measured + (load is null ? 0 : 1));
+            missing += load is null && lacksSample ? 1 : 0;
         }
         return new(target, total, measured) { Missing = missing };
-
-        double? LoadOf(ServiceTask task) => usage.Of(task) is { } sample
-            ? InUnitOf(target, state, service, task, isCpu ? sample.Rates.Cpu : sample.Rates.Memory)
-            : null;
     }
 
     /// <summary>A sample that began before the task was ready includes the work of starting.</summary>

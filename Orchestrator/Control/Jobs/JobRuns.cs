@@ -42,14 +42,13 @@ public static class JobRuns
             || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
             || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
         var scheduledUpTo = scheduleChanged ? now : job.ScheduledUpTo ?? now;
-        var hasSameWork = HaveSameWork(old.Spec, spec);
         job = job with
         {
             ScheduledUpTo = isScheduled ? scheduledUpTo : null,
-            Runs = [.. job.Runs.Select(run => run.IsOpen && hasSameWork ? run with { Template = template } : run)],
+            Runs = [.. job.Runs.Select(run => run.IsOpen && HaveSameWork(old.Spec, spec)
+                ? run with { Template = template } : run)],
         };
-        var mustRerun = IsForced(old, spec) || (!isScheduled && !hasSameWork);
-        if (!mustRerun)
+        if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
             return job;
         var mayOverlap = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
         return WithNewRun(mayOverlap ? job : WithRunsStopped(job, now), template, now, dueAt: null);
@@ -187,14 +186,14 @@ public static class JobRuns
     private static ImmutableArray<JobRun> Retained(
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
-        var recent = runs.Where(run => !run.IsOpen).TakeLast(history).Select(run => run.Number).ToHashSet();
-        return [.. runs.Where(run => run.IsOpen || StaysWithJob(run) || IsRetainedHistory(run))];
+        var endedLeft = runs.Count(run => !run.IsOpen); // counts down from the oldest ended run to the newest
+        return [.. runs.Where(run => run.IsOpen || StaysWithJob(run) || (endedLeft-- <= history && !HasExpired(run)))];
 
         // Without a schedule, the last run is removed only together with its job.
         bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
 
-        bool IsRetainedHistory(JobRun run) => recent.Contains(run.Number)
-            && (ServiceOptions.TimeToLive.Of(spec) is not { } time || IsFuture(plan, run.EndedAt!.Value + time));
+        bool HasExpired(JobRun run) =>
+            ServiceOptions.TimeToLive.Of(spec) is { } time && !IsFuture(plan, run.EndedAt!.Value + time);
     }
 
     private static bool IsFuture(TaskPlan plan, DateTimeOffset time)

@@ -260,8 +260,8 @@ public static class Revisions
         var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsInProgress: true });
         if (!isUnfinished || template != old.TemplateRevision)
             return false;
-        var isResubmitted = Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
-        return isDeployment || CanaryAnalysis.Applies(old) || !isResubmitted;
+        return isDeployment || CanaryAnalysis.Applies(old)
+            || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
     }
 
     /// <summary>Preconditions: the spec's networks, secrets and configs are unchanged at the commit.</summary>

@@ -85,7 +85,7 @@ internal static class RollingUpdate
     {
         var occupied = plan.Tasks.Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
             .Select(task => task.SlotKey).ToHashSet();
-        var writers = new Lazy<WriterGate>(() => new WriterGate(plan.State, plan.Tasks));
+        WriterGate? writers = null;
         var handovers = new LocalHandovers(plan);
         var firstUnready = plan.IsOrdered ? OrderedStart.FirstUnreadySlot(plan.State, plan.Active) : int.MaxValue;
         foreach (var task in plan.Active.Where(task => task.Desired == TaskState.Ready))
@@ -93,24 +93,18 @@ internal static class RollingUpdate
             // A node can start a task by itself once its predecessor on that node has stopped.
             if (LocalHandovers.HasStarted(task))
                 plan.AllowStart(task, after: null);
-            var localPredecessor = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
-            var isSlotBlocked = occupied.Contains(task.SlotKey) && localPredecessor is null;
+            var after = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
+            var isSlotBlocked = occupied.Contains(task.SlotKey) && after is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task); // as in a StatefulSet
-            if (!isSlotBlocked && plan.WaitReason is null && !awaitsLowerSlot)
-                StartWhenDue(plan, progress, task, localPredecessor, writers);
+            if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot)
+                continue;
+            if (task.Restart is { } restart && restart.NotBefore > plan.Now)
+                plan.WakeAt(restart.NotBefore);
+            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, after))
+                plan.AllowStart(task, after);
+            else if (task.Status.State == TaskState.Ready)
+                plan.WakeAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
         }
-    }
-
-    /// <summary>Waits for the restart delay and, if a volume allows one writer only, for the previous writer.</summary>
-    private static void StartWhenDue(
-        TaskPlan plan, UpdateProgress progress, ServiceTask task, ServiceTask? after, Lazy<WriterGate> writers)
-    {
-        if (task.Restart is { } restart && restart.NotBefore > plan.Now)
-            plan.WakeAt(restart.NotBefore);
-        else if (!progress.IsSingleWriter(task) || !writers.Value.Blocks(task, after))
-            plan.AllowStart(task, after);
-        else if (task.Status.State == TaskState.Ready)
-            plan.WakeAt(plan.Now + PredecessorPoll);
     }
 
     /// <summary>Unlike an update, draining a task whose data is on the node respects a budget of 0.</summary>

@@ -40,12 +40,12 @@ public static class ServiceReconciler
         Change[] preconditions = context.State.AutoscalerOf(id) is { } count
             ? [Change.Require(service), Change.Require(count)]
             : [Change.Require(service)];
-        Change[] changes =
+        ImmutableArray<Change> changes =
         [
             .. preconditions, .. plan.Conditions(), .. decision.Changes, .. Revisions.PruneHistory(context, service),
             .. FormerNodes.Record(context.State, service, decision.Changes), // the nodes that have its images
         ];
-        return decision with { Changes = [.. changes] };
+        return decision with { Changes = changes };
     }
 
     /// <summary>The order matters: each step sees the changes of the earlier ones.</summary>

@@ -39,13 +39,13 @@ public static class VolumeHolds
         if (task.Status.State != TaskState.Running || !state.SpecOf(task).Template.HasMounts()
             || state.Node(node) is not { IsDown: false })
             return null;
-        return state.VolumesOn(node).FirstOrDefault(
-            copy => IsHeldForDumpLoad(state, copy) && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)));
+        foreach (var copy in state.VolumesOn(node))
+            if (copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }
+                && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true }
+                && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
+                return copy;
+        return null;
     }
-
-    private static bool IsHeldForDumpLoad(StateSnapshot state, Volume copy) =>
-        copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }
-        && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true };
 
     /// <summary>Reserves the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
     internal static void Hold(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)

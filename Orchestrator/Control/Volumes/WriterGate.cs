@@ -26,8 +26,8 @@ public sealed class WriterGate
         _removedBySource = OutsideWriters(state, tasks, active)
             .SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
-        var running = active.Where(task => task.Status.State == TaskState.Running);
-        _sourcesInUse = _removedBySource.Count == 0 ? [] : [.. running.SelectMany(SourcesOf)];
+        _sourcesInUse = _removedBySource.Count == 0 ? []
+            : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
     }
 
     /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it</param>

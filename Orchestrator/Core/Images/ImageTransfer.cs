@@ -69,6 +69,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
         CancellationToken ct)
     {
         using var blobHash = blobs is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var buffer = new byte[ChunkBytes];
         int? mismatch = null;
         for (var layer = OmittedLayers; layer < Config.Layers.Length; layer++)
         {
@@ -77,7 +78,19 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
             using var diffHash = VerifiesLayers ? new LayerHash() : null; // of the uncompressed layer (diff ID)
             // The digest is not known yet. containerd stores each file by its content, regardless of its name.
             await output.WriteAsync(FileHeader($"{layer}.tar", length), ct);
-            var mediaType = await CopyLayerAsync(input, output, length, blobHash, diffHash, progressed, ct);
+            var mediaType = OciLayout.MediaTypeOf([]);
+            for (var left = length; left > 0; left -= ChunkBytes)
+            {
+                var chunk = buffer.AsMemory(0, (int)Math.Min(ChunkBytes, left));
+                await input.ReadExactlyAsync(chunk, ct);
+                if (left == length)
+                    mediaType = OciLayout.MediaTypeOf(chunk.Span); // the first bytes reveal the compression
+                blobHash?.AppendData(chunk.Span);
+                if (diffHash is not null)
+                    await diffHash.AppendAsync(chunk, ct);
+                await output.WriteAsync(chunk, ct);
+                progressed();
+            }
             await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct); // pads to a whole tar block
             blobs?.Add(new LayerBlob(
                 Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(blobHash!.GetHashAndReset())}",
@@ -89,27 +102,6 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
             throw new InvalidDataException($"layer {mismatch + 1} does not match its digest: "
                 + "the layers of a private image must be intact, and plain or gzip-compressed");
         await WriteMetadataAsync(output, tag, blobs, ct);
-    }
-
-    private static async Task<string> CopyLayerAsync(
-        Stream input, Stream output, long length, IncrementalHash? blobHash, LayerHash? diffHash, Action progressed,
-        CancellationToken ct)
-    {
-        var buffer = new byte[ChunkBytes];
-        var mediaType = OciLayout.MediaTypeOf([]);
-        for (var left = length; left > 0; left -= ChunkBytes)
-        {
-            var chunk = buffer.AsMemory(0, (int)Math.Min(ChunkBytes, left));
-            await input.ReadExactlyAsync(chunk, ct);
-            if (left == length)
-                mediaType = OciLayout.MediaTypeOf(chunk.Span); // the first bytes reveal the compression
-            blobHash?.AppendData(chunk.Span);
-            if (diffHash is not null)
-                await diffHash.AppendAsync(chunk, ct);
-            await output.WriteAsync(chunk, ct);
-            progressed();
-        }
-        return mediaType;
     }
 
     private async Task WriteMetadataAsync(Stream output, string tag, List<LayerBlob>? blobs, CancellationToken ct)

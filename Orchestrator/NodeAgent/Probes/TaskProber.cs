@@ -93,9 +93,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             if (ServiceOptions.Readiness.Read(labels) is null)
                 report(new ProbeChange(ServiceOptions.Readiness, "")); // the startup probe alone decides readiness
         }
-        await Task.WhenAll(
-            PollIfSetAsync(ServiceOptions.Readiness), PollIfSetAsync(ServiceOptions.Liveness),
-            ServiceOptions.Primary.Read(labels) is { } role ? PollRoleAsync(role, run, ct) : Task.CompletedTask);
+        var roleLoop =
+            ServiceOptions.Primary.Read(labels) is { } role ? PollRoleAsync(role, run, ct) : Task.CompletedTask;
+        await Task.WhenAll(PollIfSetAsync(ServiceOptions.Readiness), PollIfSetAsync(ServiceOptions.Liveness), roleLoop);
 
         Task PollIfSetAsync(ProbeOptions kind) =>
             kind.Read(labels) is { } probe ? PollAsync(kind, probe, run, ct) : Task.CompletedTask;

@@ -47,9 +47,8 @@ internal static class PodAutoscalers
     {
         var spec = autoscaler.Spec;
         var min = spec["minReplicas"].Number ?? 1;
-        var hasIngress = workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)
-            || workload.Source.Annotations[GatewayOptions.Domains.Label].Exists;
-        if (min == 0 && !hasIngress)
+        if (min == 0 && !workload.Options.Labels.ContainsKey(GatewayOptions.Domains.Label)
+            && !workload.Source.Annotations[GatewayOptions.Domains.Label].Exists)
         {
             spec["minReplicas"].Warn("1 is used: only a request to an Ingress can start a workload without pods");
             min = 1;

@@ -67,7 +67,7 @@ internal sealed class NodeReading
         if (isIncremental && !isNewSample)
             return true; // only new tasks have changed, and Predict adds those
         if (isIncremental)
-            _warmTasks += _newTasks.RemoveAll(task => task.Start <= _warmSince);
+            RemoveWarmTasks();
         else
             Scan(tasks);
         ComputeHostUsage(tasks);
@@ -101,6 +101,22 @@ internal sealed class NodeReading
         task.Status.State == TaskState.Running ? (task.RunningSince ?? task.Status.Timestamp).UtcTicks : long.MaxValue;
 
     private bool IsWarm(ServiceTask task) => StartOf(task) <= _warmSince;
+
+    private void RemoveWarmTasks()
+    {
+        var newTasks = CollectionsMarshal.AsSpan(_newTasks);
+        var kept = 0;
+        for (var at = 0; at < newTasks.Length; at++)
+        {
+            if (newTasks[at].Start <= _warmSince)
+                continue;
+            if (kept != at)
+                newTasks[kept] = newTasks[at];
+            kept++;
+        }
+        _warmTasks += newTasks.Length - kept;
+        CollectionsMarshal.SetCount(_newTasks, kept);
+    }
 
     /// <returns>false if a full scan is needed: only new tasks that were added or have changed are handled</returns>
     private bool TryUpdateNewTasks(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)

@@ -65,13 +65,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <remarks>If it has no data yet or may leave it, the fallback is the nodes of the volume's other users.</remarks>
     private DataLocation LocateMounts(ServiceTask task, ServiceSpec spec)
     {
-        var policy = VolumeFailover.Of(state, task.ServiceId);
+        var (policy, isRebalanced) = (VolumeFailover.Of(state, task.ServiceId), IsRebalanced(task));
         var required = ImmutableArray.CreateBuilder<VolumeLocation>();
         var (own, fallback) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var location = LocationOf(task, mount, policy);
-            if (location.Nodes.IsEmpty || location.Nodes.All(node => MayLeaveDataOn(node.Id, task, spec)))
+            if (location.Nodes.IsEmpty || location.Nodes.All(node => MayLeaveDataOn(node.Id)))
                 fallback.AddRange(AlternativesFor(task, mount, policy));
             else if (policy == FailoverPolicy.Always)
                 own.AddRange(location.Nodes.Select(node => node.Id));
@@ -83,17 +83,17 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             var path = new PathLocation(state, spec, pin);
             required.Add(new(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
         }
-        return new(required.ToImmutable(), IsRebalanced(task) ? [] : PreferredNodes(task, spec, own, fallback));
+        return new(required.ToImmutable(), isRebalanced ? [] : PreferredNodes(task, spec, own, fallback));
 
         // If no node met the constraints at deployment, the pin is unconfirmed until the first task runs.
         bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
             ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, spec)
-            : !MayLeaveDataOn(pin.NodeId, task, spec);
-    }
+            : !MayLeaveDataOn(pin.NodeId);
 
-    /// <summary>A task fails over if its policy allows it, and it was rebalanced or cannot use the node.</summary>
-    private bool MayLeaveDataOn(NodeId node, ServiceTask task, ServiceSpec spec) =>
-        MayFailOver(task) && (IsRebalanced(task) || IsUnusable(node, task, spec));
+        // A task fails over if its policy allows it, and it was rebalanced or cannot use the node.
+        bool MayLeaveDataOn(NodeId id) =>
+            policy != FailoverPolicy.Never && (isRebalanced || IsUnusable(id, task, spec));
+    }
 
     /// <summary>Rebalancing evicted the slot's last task, or a task whose network or volumes it shared.</summary>
     private bool IsRebalanced(ServiceTask task) => LastTaskOf(task) is { } last

@@ -207,7 +207,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     {
         var copies = move.Volumes.Select(name => _draft.ActiveOn(name, move.Target!.Value)).OfType<Volume>().ToArray();
         var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values)
-            .FirstOrDefault(task => IsYetToStart(task) && copies.Any(copy => Mounts(task, copy)));
+            .FirstOrDefault(task => IsYetToStart(task) && MountsAny(task, copies));
         if (late is null)
             return new([Update(WithPhase(VolumeMovePhase.Completed))]);
         return TimeInPhase < StartLimit
@@ -219,9 +219,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task);
 
     /// <summary>A bound copy serves every task that mounts its name; any other only the replicas it lists.</summary>
-    private bool Mounts(ServiceTask task, Volume copy) =>
-        VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
-        && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)));
+    private bool MountsAny(ServiceTask task, Volume[] copies) => VolumeMounts.Of(state, task).Any(mount =>
+        copies.Any(copy => copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)))));
 
     /// <summary>The tasks run on the source again, and the next attempt keeps the data that has arrived.</summary>
     private MoveDecision Interrupt(string reason)

@@ -117,10 +117,13 @@ internal sealed class CertificatePlan
     /// <summary>An order waits during the backoff after a failure, and while its namespace is at the limit.</summary>
     private void AddOrder(DomainCertificate row)
     {
-        var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
         if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
+        {
             WaitForRetry(row); // changed settings end the backoff
-        else if (_attempts[row.Namespace] < limit || IsExemptFromLimit(row))
+            return;
+        }
+        var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
+        if (_attempts[row.Namespace] < limit || IsExemptFromLimit(row))
             _orders.Add(row);
         else
         {

@@ -229,8 +229,10 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
             return null;
         var known = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
             .ToHashSet(StringComparer.Ordinal);
-        var others = log.After(blocking.Cursor).Where(item => !known.Contains(item.Subject) && matches(item))
-            .DistinctBy(item => item.Subject).ToList();
+        var others = new List<ClusterEvent>();
+        foreach (var item in log.After(blocking.Cursor))
+            if (!known.Contains(item.Subject) && matches(item) && known.Add(item.Subject))
+                others.Add(item);
         if (others.Count == 0)
             return null;
         var (round, parity) = Math.DivRem(tries, 2);

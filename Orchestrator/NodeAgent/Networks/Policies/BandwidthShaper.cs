@@ -45,8 +45,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         ImmutableArray<PolicedTask> tasks, IEnumerable<IPAddress[]> local, int mtu, CancellationToken ct)
     {
         var desired = BucketsOf(tasks, mtu);
-        var isUnchanged = _buckets?.Count == desired.Count && desired.All(_buckets.Contains);
-        if (isUnchanged && !_hasLeftovers)
+        if (!_hasLeftovers && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
             return;
         var applied = _buckets ?? [];
         _buckets = null;

@@ -31,7 +31,7 @@ internal static class ExposureWarnings
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
         var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
-        if (scopes.Where(at => IsLost(at) && ServedPaths(spec, at).Any(IsLost)).ToArray() is not [var scope, ..])
+        if (scopes.Where(at => IsLost(at) && ServedPaths(spec, at).Any(IsLost)).Take(1).ToArray() is not [var scope])
             return null;
         // The empty scope is the whole service. Narrower scopes may still be protected by their own options.
         var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";

@@ -177,13 +177,6 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             return false;
         MergeEqualLengths(proxyResponse.Content.Headers);
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
-        return await BeginResponseAsync(httpContext, proxyResponse, status, cancellationToken);
-    }
-
-    /// <returns>whether YARP is to copy the task's response body; false if an error page replaces it</returns>
-    private async ValueTask<bool> BeginResponseAsync(
-        HttpContext httpContext, HttpResponseMessage proxyResponse, int status, CancellationToken cancellationToken)
-    {
         var response = httpContext.Response;
         var mayHaveBody = status is not (StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent);
         AdjustHeaders(proxyResponse, response, mayHaveBody);
@@ -194,7 +187,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         if (page is not null)
         {
             await ErrorPages.WriteAsync(response, page);
-            return false;
+            return false; // YARP must not copy the task's response body
         }
         var isStream = IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : HasBodyOfUnknownLength(response);
         LimitStreamInOutage(response, status, isStream);
